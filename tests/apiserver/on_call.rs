@@ -40,8 +40,11 @@ async fn r38_guides_override_gives_replicas_under_a_scheduled_maximum_until_it_e
     );
     wait_mode(&env, "Active").await;
 
-    env.shell(&format!("MAS=web TARGET=Deployment/web REPLICAS=2\n{}", marked("override")[0]))
-        .await;
+    env.shell(&format!(
+        "MAS=web TARGET=Deployment/web REPLICAS=2\n{}",
+        marked("override")[0]
+    ))
+    .await;
     wait_mode(&env, "Paused").await;
     drop(operator);
     let operator = env.operator().await;

@@ -3,6 +3,7 @@
 
 mod cases;
 mod convert;
+mod diagnoses;
 mod fleet;
 mod habits;
 mod installations;

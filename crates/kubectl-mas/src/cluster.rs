@@ -7,14 +7,14 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use autoscaler_api::{GROUP, KIND, v1beta1};
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt, discovery};
 use serde_json::json;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 use self::connect::root_cause;
 use crate::convert::{HPA, SCALED_OBJECT};
-use crate::manifest::{AUTOSCALERS, Manifest};
+use crate::manifest::{AUTOSCALERS, Identity, Manifest};
 
 const NOT_INSTALLED: &str = "the cluster has no MetricAutoscaler CRD: is the operator installed?";
 
@@ -141,6 +141,53 @@ impl Cluster {
             }
         }
         Ok(None)
+    }
+
+    /// Returns whether an object exists. Like the HPA controller, this ignores the version of the API group, and accepts
+    /// a kind in lower case.
+    pub(crate) async fn has(&self, api_version: &str, [namespace, kind, name]: Identity<'_>) -> Result<bool> {
+        let client = self.client().await?;
+        let group = api_version.rsplit_once('/').map_or("", |(group, _)| group);
+        let discover = async {
+            match discovery::group(client, group).await {
+                Err(kube::Error::Discovery(_)) => Ok(Vec::new()),
+                found => Ok(found?.resources_by_stability()),
+            }
+        };
+        let resources = self.send(discover).await?.unwrap_or_default();
+        let Some((resource, _)) = resources.iter().find(|(it, _)| it.kind.eq_ignore_ascii_case(kind)) else {
+            return Ok(false);
+        };
+        let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, resource);
+        Ok(self.send(api.get_metadata_opt(name)).await?.flatten().is_some())
+    }
+
+    /// Returns the names of the namespaces.
+    pub(crate) async fn namespaces(&self) -> Result<Vec<String>> {
+        let names = self
+            .pages(("", "v1", "Namespace"), true, None, ResourceExt::name_any)
+            .await?;
+        Ok(names.unwrap_or_default())
+    }
+
+    /// Returns the names of the contexts in the kubeconfig.
+    pub(crate) fn contexts(&self) -> Result<Vec<String>> {
+        let contexts = self.flags.kubeconfig()?.unwrap_or_default().contexts;
+        Ok(contexts.into_iter().map(|context| context.name).collect())
+    }
+
+    /// Returns the name that the kubeconfig has for the cluster.
+    pub(crate) fn name(&self) -> Option<String> {
+        let config = self.flags.kubeconfig().ok()??;
+        let chosen = self.flags.context.clone().or(config.current_context)?;
+        Some(
+            config
+                .contexts
+                .into_iter()
+                .find(|it| it.name == chosen)?
+                .context?
+                .cluster,
+        )
     }
 
     /// Returns the namespace from `-n`.

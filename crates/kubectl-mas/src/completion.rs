@@ -29,12 +29,13 @@ pub(crate) async fn candidates(words: &[String]) -> String {
     let command = before.iter().find_map(|word| root.find_subcommand(word));
     let flags = || command.unwrap_or(&root).get_arguments();
     let is_previous = |flag: &&Arg| spellings(flag).any(|spelling| Some(&spelling) == before.last());
-    let found: Vec<String> = match (
-        flags()
-            .filter(|flag| flag.get_action().takes_values())
-            .find(is_previous),
-        command,
-    ) {
+    let flag = flags()
+        .filter(|flag| flag.get_action().takes_values())
+        .find(is_previous);
+    let found: Vec<String> = match (flag, command) {
+        (Some(flag), _) if ["namespace", "context"].contains(&flag.get_id().as_str()) => {
+            values(flag, &before[..before.len() - 1]).await.unwrap_or_default()
+        }
         (Some(flag), _) if flag.get_possible_values().is_empty() => return ":0\n".to_owned(),
         (Some(flag), _) => flag
             .get_possible_values()
@@ -55,14 +56,26 @@ fn spellings(flag: &Arg) -> impl Iterator<Item = String> {
         .chain(flag.get_short().map(|short| format!("-{short}")))
 }
 
+/// Returns the cluster that the flags among the words select.
+fn cluster(words: &[String]) -> Option<Cluster> {
+    let command = Arguments::command().no_binary_name(true).ignore_errors(true);
+    Cluster::from_arg_matches(&command.try_get_matches_from(words).ok()?).ok()
+}
+
+/// Returns the values of `--namespace` or `--context`.
+async fn values(flag: &Arg, words: &[String]) -> Option<Vec<String>> {
+    let cluster = cluster(words)?;
+    if flag.get_id() == "context" {
+        cluster.contexts().ok()
+    } else {
+        cluster.namespaces().await.ok()
+    }
+}
+
 /// Returns the names of the autoscalers in the cluster that the command accepts.
 async fn names(command: &Command, words: &[String]) -> Option<Vec<String>> {
     command.get_positionals().next()?;
-    let typed = Arguments::command()
-        .no_binary_name(true)
-        .ignore_errors(true)
-        .try_get_matches_from(words);
-    let cluster = Cluster::from_arg_matches(&typed.ok()?).ok()?;
+    let cluster = cluster(words)?;
     let is_why = command.get_name() == "why";
     let kinds = if is_why { &[KIND][..] } else { &AUTOSCALERS };
     let manifests = cluster.manifests(false, kinds, &mut Vec::new()).await.ok()?;

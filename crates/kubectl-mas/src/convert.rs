@@ -52,14 +52,12 @@ pub(crate) async fn run(
         ..Converter::default()
     };
     if selection.has_files() {
-        let files = selection.files(&mut out.warnings)?;
-        for file in &files {
-            converter.file = if files.len() > 1 {
-                format!("{}, ", file.display())
-            } else {
-                String::new()
-            };
-            converter.text(&documents::read(file)?);
+        let texts = selection.texts(&mut out.warnings)?;
+        for (file, text) in &texts {
+            if texts.len() > 1 {
+                converter.file = format!("{file}, ");
+            }
+            converter.text(text);
         }
     } else {
         let manifests = cluster

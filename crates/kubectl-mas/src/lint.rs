@@ -1,6 +1,7 @@
 //! The `lint` command: finds mistakes in autoscalers, and prints each with its location and a suggested fix.
 
 mod finding;
+mod patches;
 mod planning;
 mod probes;
 mod query;
@@ -8,26 +9,25 @@ mod queue;
 mod results;
 mod spec;
 mod target;
+mod triggers;
 mod validator;
 mod writers;
-
-use std::collections::HashMap;
 
 use anyhow::{Result, ensure};
 use autoscaler_api::KIND;
 use autoscaler_promql::archive::Archive;
 use clap::ValueEnum;
 use jiff::SignedDuration;
-use serde_json::Value;
 
 use self::finding::{Finding, Mistake, Rule, Severity};
+use self::patches::Bases;
 use self::query::Facts;
 use self::spec::Schemas;
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
-use crate::convert::SCALED_OBJECT;
+use crate::convert::{Effect, SCALED_OBJECT};
 use crate::datadog::DatadogMetric;
-use crate::manifest::{AUTOSCALERS, Identity, Manifest};
+use crate::manifest::{AUTOSCALERS, Manifest};
 use crate::metric::Metric;
 use crate::selection::{Filter, Selection};
 use crate::{CommandOutput, Output, formatted, prometheus, time};
@@ -61,6 +61,9 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
     let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
     linter.archive = server.as_ref().map(|server| &server.archive);
+    if !selection.has_files() {
+        linter.cluster = Some(cluster);
+    }
     let findings = linter.findings(&filter).await?;
     out.warnings.append(&mut linter.warnings);
     if filter.autoscalers(&manifests)?.is_empty() {
@@ -99,7 +102,9 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
 
 struct Linter<'a> {
     manifests: &'a [Manifest],
-    by_identity: HashMap<Identity<'a>, &'a Value>,
+    bases: Bases<'a>,
+    /// The cluster, if the manifests come from it.
+    cluster: Option<&'a Cluster>,
     schemas: Schemas,
     archive: Option<&'a Archive>,
     scrape_interval: Option<SignedDuration>,
@@ -114,7 +119,8 @@ impl<'a> Linter<'a> {
     fn new(manifests: &'a [Manifest], scrape_interval: Option<SignedDuration>, ignored: &'a [Rule]) -> Self {
         Self {
             manifests,
-            by_identity: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
+            bases: Bases::new(manifests),
+            cluster: None,
             schemas: Schemas::new(),
             archive: None,
             scrape_interval,
@@ -150,19 +156,26 @@ impl<'a> Linter<'a> {
 
     async fn check(&mut self, manifest: &Manifest) -> Result<Vec<Finding>> {
         let [_, kind, name] = manifest.identity();
-        let (mut mistakes, mut findings) = (self.schemas.mistakes(manifest), Vec::new());
+        let is_patch = self.bases.is_patch(manifest);
+        let mut mistakes = self.schemas.mistakes(manifest, is_patch);
+        if kind == SCALED_OBJECT {
+            mistakes.extend(triggers::mistakes(&manifest.object));
+        }
+        let mut findings = Vec::new();
         match Autoscaler::from_manifest(manifest) {
-            Err(_) if !mistakes.is_empty() => {}
+            Err(_) if is_patch || !mistakes.is_empty() => {}
             Err(error) if kind == KIND => mistakes.push(spec::rejection(&error)),
             // The `MetricAutoscaler` that reads its metrics is checked instead.
             Err(_) if kind == SCALED_OBJECT && !manifest.acts() => {}
-            Err(error) => {
-                self.warnings.push(format!("{kind} {name} is not checked: {error:#}"));
-                return Ok(findings);
-            }
+            Err(error) => self
+                .warnings
+                .push(format!("the metrics of {kind} {name} are not checked: {error:#}")),
             Ok(autoscaler) => {
-                if kind == SCALED_OBJECT {
-                    let notes = autoscaler.notes.iter();
+                if kind == SCALED_OBJECT && mistakes.is_empty() {
+                    let notes = autoscaler
+                        .notes
+                        .iter()
+                        .filter(|note| note.effect == Effect::DroppedTrigger);
                     self.warnings
                         .extend(notes.map(|note| format!("a part of {kind} {name} is not checked: {}", note.text)));
                 } else if kind == KIND && mistakes.is_empty() {
@@ -172,7 +185,7 @@ impl<'a> Linter<'a> {
                 }
                 mistakes.extend(queue::mistakes(&autoscaler));
                 self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
-                let workload = self.by_identity.get(&manifest.target()).copied();
+                let workload = self.bases.workload(manifest);
                 for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
                     let mut own = self.check_query(&autoscaler, metric).await?;
                     own.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
@@ -180,9 +193,33 @@ impl<'a> Linter<'a> {
                 }
             }
         }
+        mistakes.extend(self.missing_target(manifest).await);
         self.checked += 1;
         findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         Ok(findings)
+    }
+
+    /// Returns a mistake if the autoscaler is in a cluster that lacks its target.
+    async fn missing_target(&mut self, manifest: &Manifest) -> Option<Mistake> {
+        let cluster = self.cluster?;
+        if self.bases.workload(manifest).is_some() {
+            return None;
+        }
+        let target @ [_, kind, name] = manifest.target();
+        let version = manifest.object["spec"]["scaleTargetRef"]["apiVersion"].as_str();
+        match cluster.has(version.unwrap_or("apps/v1"), target).await {
+            Ok(true) => None,
+            Ok(false) => {
+                let message =
+                    format!("the namespace has no {kind} {name}: check the name, the kind and the apiVersion");
+                Some(Mistake::new(Rule::TargetNotFound, "/spec/scaleTargetRef", message))
+            }
+            Err(error) => {
+                self.warnings
+                    .push(format!("cannot check whether {kind} {name} exists: {error:#}"));
+                None
+            }
+        }
     }
 
     async fn check_query(&mut self, autoscaler: &Autoscaler, metric: &Metric) -> Result<Vec<Mistake>> {

@@ -23,7 +23,7 @@ mod workload;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use autoscaler_api::KIND;
 use clap::{Parser, Subcommand, ValueEnum};
 use serde::Serialize;
@@ -50,13 +50,14 @@ struct Arguments {
 enum Command {
     /// Show how autoscalers would have scaled on the past load in Prometheus
     #[command(after_help = "Examples:
-  kubectl mas replay -A --suggest --html report.html   # all autoscalers, with cheaper settings
+  kubectl mas replay -A --suggest --html report.html   # a diagnosis and an action for each
   kubectl mas replay hpa/web -n shop --since 7d        # one autoscaler in detail
   kubectl mas replay -f web.yaml --set spec.minReplicas=4 --prometheus monitoring/prometheus:9090")]
     Replay(Box<replay::Arguments>),
     /// Find mistakes in autoscalers, in files or in the cluster
     #[command(after_help = "Examples:
   kubectl mas lint -R -f manifests/ --scrape-interval 15s    # exits with 1 on errors
+  kubectl mas lint -k overlays/production
   helm template shop ./chart | kubectl mas lint -f - --strict
   kubectl mas lint -A --prometheus monitoring/prometheus:9090 --ignore OrVectorZero")]
     Lint(Box<lint::Arguments>),
@@ -71,7 +72,8 @@ enum Command {
   kubectl mas why web -n shop")]
     Why {
         /// The name of the MetricAutoscaler
-        name: Name,
+        #[arg(required = true, num_args = 1..=2)]
+        name: Vec<String>,
         /// The output format [default: text]
         #[arg(short, long)]
         output: Option<Output>,
@@ -151,6 +153,9 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
         Command::Convert(arguments) => convert::run(arguments, &cluster, out).await?,
         Command::Version => out.output = format!("kubectl-mas {}\n", env!("CARGO_PKG_VERSION")),
         Command::Why { name, output } => {
+            let [name] = &Name::parse_all(&name)?[..] else {
+                bail!("why explains one autoscaler: kubectl mas list shows several");
+            };
             ensure!(
                 name.kind.is_none_or(|kind| kind == KIND),
                 "why explains only MetricAutoscalers: use kubectl describe {name}, or kubectl mas replay {name}"

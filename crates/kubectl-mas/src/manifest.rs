@@ -3,6 +3,7 @@
 mod lines;
 
 use std::cell::OnceCell;
+use std::path::Path;
 use std::rc::Rc;
 
 use autoscaler_api::KIND;
@@ -13,6 +14,8 @@ use crate::convert::{HPA, SCALED_OBJECT, only_serves_metrics};
 use crate::documents::{self, Document};
 
 pub(crate) const AUTOSCALERS: [&str; 3] = [KIND, HPA, SCALED_OBJECT];
+
+const RENDER_FIRST: &str = ". If this is a Helm template, pipe the output of helm template into -f -";
 
 #[derive(Debug)]
 pub(crate) struct Manifest {
@@ -39,7 +42,10 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
     for document @ Document { text, line } in documents::split(text) {
         let parsed = document.parse().unwrap_or_else(|error| {
             let is_named = AUTOSCALERS.iter().any(|kind| text.contains(kind));
-            errors.extend(is_named.then(|| format!("{file}: skipped the document at line {line}: {error}")));
+            if is_named {
+                let hint = if text.contains("{{") { RENDER_FIRST } else { "" };
+                errors.push(format!("{file}: skipped the document at line {line}: {error}{hint}"));
+            }
             Value::Null
         });
         let origin = Rc::new(Origin {
@@ -118,6 +124,11 @@ impl Manifest {
 
     pub(crate) fn is_from_a_file(&self) -> bool {
         self.origin.is_some()
+    }
+
+    /// Returns the directory of the object's file.
+    pub(crate) fn directory(&self) -> Option<&Path> {
+        Path::new(&self.origin.as_ref()?.0.file).parent()
     }
 
     /// Returns the file and the line of a field, or of its nearest existing parent.

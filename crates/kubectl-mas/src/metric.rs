@@ -1,8 +1,10 @@
 //! One metric of an autoscaler, with heuristics that classify it by its query and its series names.
 
 use autoscaler_api::v1beta1::{self, HpaSource};
+use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
-use autoscaler_core::{MetricPolicy, TargetKind};
+use autoscaler_core::{MetricPolicy, Target, TargetKind};
+use autoscaler_promql::plan::Pitfall;
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
 
@@ -25,17 +27,8 @@ const QUEUES: [&str; 13] = [
 
 /// Words in metric names that indicate a duration or a ratio. Such a metric is not treated as a queue length, because
 /// it falls with more replicas.
-const DURATIONS_AND_RATIOS: [&str; 9] = [
-    "percent",
-    "ratio",
-    "utilization",
-    "seconds",
-    "milliseconds",
-    "duration",
-    "latency",
-    "age",
-    "time",
-];
+const DURATIONS: [&str; 6] = ["seconds", "milliseconds", "duration", "latency", "age", "time"];
+const RATIOS: [&str; 3] = ["percent", "ratio", "utilization"];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Metric {
@@ -111,30 +104,64 @@ impl Metric {
             .is_some_and(|query| query.plan() == Err(&PlanError::NoSeries))
     }
 
+    /// Returns whether the query returns a quantile of a histogram.
+    pub(crate) fn is_a_quantile(&self) -> bool {
+        self.query
+            .as_ref()
+            .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
+    }
+
     /// Returns whether the names of the series that the metric reads suggest a queue length.
     pub(crate) fn is_a_queue(&self) -> bool {
-        let leaves = self
-            .query
-            .iter()
-            .filter_map(|query| query.plan().ok())
-            .flat_map(|plan| &plan.leaves);
-        let of_query = leaves.map(|leaf| leaf.selector.name());
+        self.series_names().iter().any(|name| {
+            (has_word(name, &QUEUES) || name.ends_with("messages_ready") || name.ends_with("messagesvisible"))
+                && !has_word(name, &DURATIONS)
+                && !has_word(name, &RATIOS)
+                && !name.ends_with("_total")
+        })
+    }
+
+    /// Returns whether the load is a total that does not depend on the replicas, so that a query of it could have a
+    /// forecast.
+    pub(crate) fn is_total_load(&self) -> bool {
+        let is_total = |target: Target| target.kind() != TargetKind::Value && target.source() != Source::Memory;
+        self.policy.target.is_some_and(is_total) && !self.is_a_queue() && !self.is_a_schedule()
+    }
+
+    /// Returns whether the value depends on the replicas in a way that a replay cannot compute, as a latency does. A
+    /// plain average over the pods does not, because it falls in proportion to them.
+    pub(crate) fn depends_on_replicas(&self) -> bool {
+        let names = self.series_names();
+        // The counters of a histogram of durations give a rate of requests.
+        let is_duration = |name: &String| has_word(name, &DURATIONS) && !has_word(name, &["total", "count"]);
+        if self.is_a_queue() || self.is_a_quantile() || names.iter().any(is_duration) {
+            return true;
+        }
+        let is_per_pod = self.spec.query().is_some_and(|query| query.per_pod.is_some());
+        match self.policy.target.map(Target::kind) {
+            Some(TargetKind::Value) => !(self.is_mean() && names.len() == 1),
+            _ => self.is_mean() && !is_per_pod,
+        }
+    }
+
+    /// Returns the names of the series that the metric reads, in lower case.
+    fn series_names(&self) -> Vec<String> {
+        let plans = self.query.iter().filter_map(|query| query.plan().ok());
+        let of_query = plans.flat_map(|plan| &plan.leaves).map(|leaf| leaf.selector.name());
         let of_adapter = [
             self.spec
                 .external
                 .as_ref()
                 .map(|external| external.metric.name.as_str()),
             self.spec.object.as_ref().map(|object| object.metric.name.as_str()),
+            self.spec.pods.as_ref().map(|pods| pods.metric.name.as_str()),
         ];
-        of_query.chain(of_adapter.into_iter().flatten()).any(|name| {
-            let name = name.to_ascii_lowercase();
-            let has = |words: &[&str]| {
-                name.split(|c: char| !c.is_ascii_alphabetic())
-                    .any(|word| words.contains(&word))
-            };
-            (has(&QUEUES) || name.ends_with("messages_ready") || name.ends_with("messagesvisible"))
-                && !has(&DURATIONS_AND_RATIOS)
-                && !name.ends_with("_total")
-        })
+        let all = of_query.chain(of_adapter.into_iter().flatten());
+        all.map(str::to_ascii_lowercase).collect()
     }
+}
+
+fn has_word(name: &str, words: &[&str]) -> bool {
+    name.split(|c: char| !c.is_ascii_alphabetic())
+        .any(|word| words.contains(&word))
 }

@@ -3,11 +3,20 @@
 //! The modules run in this order, and `fleet` runs them for many autoscalers. Only `gather` queries Prometheus.
 //!
 //! ```text
-//! choose -> gather -> forecasts, simulate -> score, trust; suggest, holdout -> outcome -> summary -> terminal, page
+//! choose -> gather -> simulate -> score, trust -> diagnosis, holdout -> outcome -> conclusion, summary -> terminal, page
+//! ```
+//!
+//! `diagnosis` and `holdout` try other settings through these modules:
+//!
+//! ```text
+//! suggest -> trial -> totals, forecasts, simulate, skip -> change, patch
 //! ```
 
 mod caveats;
+mod change;
 mod choose;
+mod conclusion;
+mod diagnosis;
 mod fleet;
 mod forecasts;
 mod gather;
@@ -27,10 +36,13 @@ mod ranges;
 mod record;
 mod score;
 mod simulate;
+mod skip;
 mod suggest;
 mod summary;
 mod terminal;
 mod timeline;
+mod totals;
+mod trial;
 mod trust;
 
 use std::fs;
@@ -45,7 +57,7 @@ use self::grid::Grid;
 use self::outcome::Outcome;
 use self::queries::Hints;
 use self::ranges::Ranges;
-use self::timeline::Timeline;
+use self::timeline::{Loads, Timeline};
 use crate::cluster::Cluster;
 use crate::prometheus::{self, Server};
 use crate::selection::Selection;
@@ -67,13 +79,15 @@ pub(crate) struct Arguments {
     /// Also replay with a changed field, such as spec.minReplicas=4. Can be repeated
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<Setting>,
-    /// Search for cheaper settings: a forecast, the target values, the minimum and the windows
+    /// Search for settings that cost less or overload less: a forecast, the target values, the minimum and the windows
     #[arg(long)]
     suggest: bool,
     #[command(flatten)]
     assumed: Assumptions,
     #[command(flatten)]
     hints: Hints,
+    #[command(flatten)]
+    prices: fleet::Prices,
     /// Also write the report as one HTML page, with a plot for each autoscaler
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -82,9 +96,29 @@ pub(crate) struct Arguments {
     svg: Option<PathBuf>,
     /// The output format [default: text]
     #[arg(short, long)]
-    output: Option<Output>,
+    output: Option<Format>,
     #[command(flatten)]
     prometheus: prometheus::Flags,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Format {
+    Json,
+    Yaml,
+    Wide,
+    Csv,
+}
+
+impl Format {
+    /// Returns the format if other commands have it too.
+    const fn shared(self) -> Option<Output> {
+        match self {
+            Self::Json => Some(Output::Json),
+            Self::Yaml => Some(Output::Yaml),
+            Self::Wide => Some(Output::Wide),
+            Self::Csv => None,
+        }
+    }
 }
 
 // What the replay assumes about a pod. This is not a doc comment, because clap would show it as the command's help.
@@ -97,8 +131,9 @@ struct Assumptions {
     #[arg(long, default_value = "30s", value_parser = time::duration, value_name = "DURATION")]
     stopped_after: SignedDuration,
     /// The load that one pod can really serve, in percent of today's target value. A higher load counts as overload
-    #[arg(long, default_value = "100", value_parser = percent, value_name = "PERCENT")]
-    capacity: u32,
+    /// [default: 100 plus the tolerance, so usually 110]
+    #[arg(long, value_parser = percent, value_name = "PERCENT")]
+    capacity: Option<u32>,
 }
 
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
@@ -107,6 +142,14 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         selection.filter()?,
         period(arguments.since, arguments.until, Timestamp::now())?,
     );
+    for file in [&arguments.html, &arguments.svg].into_iter().flatten() {
+        let directory = file.parent().filter(|it| !it.as_os_str().is_empty());
+        ensure!(
+            directory.is_none_or(Path::is_dir),
+            "the directory of {} does not exist",
+            file.display()
+        );
+    }
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut broken).await?;
     out.warnings.append(&mut broken);
     let selected = filter.autoscalers(&manifests)?;
@@ -126,10 +169,12 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let replayer = Replayer {
         arguments: &arguments,
         server: &server,
+        cluster: if selection.has_files() { None } else { cluster.name() },
         period,
     };
     // Only one name, or files without names, can mean a single autoscaler.
     let is_fleet = selection.all_namespaces
+        || arguments.output == Some(Format::Csv)
         || filter.labels.is_some()
         || filter.names.len() > 1
         || filter.names.is_empty() && !selection.has_files();
@@ -140,13 +185,16 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     if server.is_discovered {
         choice.ensure_source(&server)?;
     }
-    let (outcome, timeline) = replayer.replay(&choice).await?;
+    let (timeline, loads) = replayer.gather(&choice).await?;
+    let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
     let blocks = summary::blocks(&outcome);
     let concluded = summary::Concluded {
-        conclusion: summary::conclusion(&outcome),
+        conclusion: conclusion::conclusion(&outcome),
         outcome: &outcome,
     };
-    out.output = formatted(arguments.output, &concluded, || terminal::text(&blocks))?;
+    out.output = formatted(arguments.output.and_then(Format::shared), &concluded, || {
+        terminal::text(&blocks)
+    })?;
     if let Some(file) = &arguments.html {
         write(file, &page::page(&outcome, &timeline, &blocks)?, out);
     }
@@ -164,11 +212,13 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
 struct Replayer<'a> {
     arguments: &'a Arguments,
     server: &'a Server,
+    /// The name of the cluster that has the autoscalers.
+    cluster: Option<String>,
     period: (Timestamp, Timestamp),
 }
 
 impl Replayer<'_> {
-    async fn replay(&self, choice: &Choice) -> Result<(Outcome, Timeline)> {
+    async fn gather(&self, choice: &Choice) -> Result<(Timeline, Vec<Loads>)> {
         let Arguments {
             hints,
             assumed,
@@ -179,8 +229,7 @@ impl Replayer<'_> {
         let grid = grid.in_phase_with(choice.present.last_change());
         let ranges = Ranges::new(&self.server.archive, &choice.present.namespace, grid);
         let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
-        let (timeline, loads) = gatherer.gather(choice, since, *assumed, *suggest).await?;
-        Ok((Outcome::new(choice, &timeline, &loads, *suggest)?, timeline))
+        gatherer.gather(choice, since, *assumed, *suggest).await
     }
 }
 

@@ -107,7 +107,14 @@ impl Report {
     /// Adds the problem that the operator is not running. It comes first, because the rest of the status is outdated.
     pub(crate) fn note_no_leader(&mut self, message: String) {
         let reason = "NoLeader".to_owned();
-        self.problems.insert(0, Problem { rank: 0, reason, message });
+        self.problems.insert(
+            0,
+            Problem {
+                rank: 0,
+                reason,
+                message,
+            },
+        );
     }
 
     pub(crate) fn has_problems(&self) -> bool {

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::str::FromStr;
 
-use anyhow::{Context, Error, Result, bail};
+use anyhow::{Context, Error, Result, bail, ensure};
 use autoscaler_api::{KIND, selector};
 use kube::core::{Selector, SelectorExt};
 use serde_json::Value;
@@ -20,12 +21,15 @@ const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJ
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Selection {
-    /// Autoscalers, such as web, mas/web, hpa/web or so/web. After -f, also further files [default: all autoscalers]
+    /// Autoscalers, such as web, mas/web, so/web or "hpa web". After -f, also further files [default: all autoscalers]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
     /// A file or directory of manifests, or - for standard input. Without this flag, reads from the cluster
     #[arg(short, long)]
     filename: Vec<PathBuf>,
+    /// A directory with a kustomization, which kubectl renders
+    #[arg(short, long, value_name = "DIRECTORY", conflicts_with_all = ["filename", "all_namespaces"])]
+    kustomize: Option<PathBuf>,
     /// Also read the subdirectories
     #[arg(short = 'R', long, requires = "filename")]
     recursive: bool,
@@ -53,19 +57,31 @@ pub(crate) struct Filter {
 
 impl Selection {
     pub(crate) fn has_files(&self) -> bool {
-        !self.filename.is_empty()
+        !self.filename.is_empty() || self.kustomize.is_some()
     }
 
     pub(crate) fn filter(&self) -> Result<Filter> {
-        let names = self.words.iter().filter(|word| !self.is_path(word));
+        let words: Vec<_> = self.words.iter().filter(|word| !self.is_path(word)).cloned().collect();
         Ok(Filter {
-            names: names.map(|word| word.parse()).collect::<Result<_>>()?,
+            names: Name::parse_all(&words)?,
             labels: self.selector.clone(),
         })
     }
 
+    /// Reads the files or renders the kustomization. Returns each text after the name that messages use for it.
+    pub(crate) fn texts(&self, warnings: &mut Vec<String>) -> Result<Vec<(String, String)>> {
+        if let Some(directory) = &self.kustomize {
+            return Ok(vec![(
+                format!("kustomize {}", directory.display()),
+                kustomize(directory)?,
+            )]);
+        }
+        let read = |file: &PathBuf| Ok((file.display().to_string(), documents::read(file)?));
+        self.files(warnings)?.iter().map(read).collect()
+    }
+
     /// Returns the files to read, in order. Warns about subdirectories that are left out.
-    pub(crate) fn files(&self, warnings: &mut Vec<String>) -> Result<Vec<PathBuf>> {
+    fn files(&self, warnings: &mut Vec<String>) -> Result<Vec<PathBuf>> {
         let further = self.words.iter().filter(|word| self.is_path(word)).map(Path::new);
         let mut files = Vec::new();
         for path in self.filename.iter().map(PathBuf::as_path).chain(further) {
@@ -88,9 +104,8 @@ impl Selection {
             return cluster.manifests(self.all_namespaces, &kinds, warnings).await;
         }
         let (namespace, mut manifests) = (cluster.namespace().await?, Vec::new());
-        for file in self.files(warnings)? {
-            let text = documents::read(&file)?;
-            manifests.extend(manifest::parse(&file.display().to_string(), &text, &namespace, broken));
+        for (file, text) in self.texts(warnings)? {
+            manifests.extend(manifest::parse(&file, &text, &namespace, broken));
         }
         Ok(manifests)
     }
@@ -98,7 +113,7 @@ impl Selection {
     /// Returns whether an argument after `-f` is a further file, as from `-f *.yaml`, and not a name.
     fn is_path(&self, word: &str) -> bool {
         let path = Path::new(word);
-        self.has_files() && (has_manifest_extension(path) || word.contains('/') && path.exists())
+        !self.filename.is_empty() && (has_manifest_extension(path) || word.contains('/') && path.exists())
     }
 
     fn add_files(&self, path: &Path, files: &mut Vec<PathBuf>, warnings: &mut Vec<String>) -> Result<()> {
@@ -130,6 +145,22 @@ impl Selection {
         }
         Ok(())
     }
+}
+
+/// Returns the output of `kubectl kustomize`.
+fn kustomize(directory: &Path) -> Result<String> {
+    let output = Command::new("kubectl")
+        .args(["kustomize", "--"])
+        .arg(directory)
+        .output();
+    let output = output.context("-k needs kubectl in the PATH")?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        output.status.success(),
+        "kubectl kustomize failed: {}",
+        errors.trim_start_matches("error: ")
+    );
+    String::from_utf8(output.stdout).context("the output of kubectl kustomize is not UTF-8")
 }
 
 fn has_manifest_extension(file: &Path) -> bool {
@@ -172,27 +203,41 @@ impl Name {
         }
     }
 
+    /// Parses arguments as kubectl does: a kind followed by names, as in `hpa web mail`, or names with their own kinds.
+    pub(crate) fn parse_all(words: &[String]) -> Result<Vec<Self>> {
+        let mut names: Vec<Self> = words.iter().map(|word| word.parse()).collect::<Result<_>>()?;
+        if names.len() > 1
+            && names.iter().all(|name| name.kind.is_none())
+            && let Some(kind) = kind(&names[0].name)
+        {
+            names.remove(0);
+            for name in &mut names {
+                name.kind = Some(kind);
+            }
+        }
+        Ok(names)
+    }
+
     pub(crate) fn fits(&self, object: &Value) -> bool {
         object["metadata"]["name"] == *self.name && self.kind.is_none_or(|kind| object["kind"] == kind)
     }
 }
 
-/// Accepts a kind in any form that kubectl accepts or that `-o name` prints.
+/// Parses a kind of autoscaler in any form that kubectl accepts or that `-o name` prints.
+fn kind(word: &str) -> Option<&'static str> {
+    let plain = word.split('.').next().unwrap_or(word).to_ascii_lowercase();
+    let fits = |(short, kind): &(&str, &str)| plain == *short || plain.trim_end_matches('s').eq_ignore_ascii_case(kind);
+    SHORT.into_iter().find(fits).map(|(_, kind)| kind)
+}
+
 impl FromStr for Name {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self> {
         let (word, name) = text.trim().split_once('/').unzip();
-        let kind = |word: &str| {
-            let plain = word.split('.').next().unwrap_or(word).to_ascii_lowercase();
-            let fits = |(short, kind): &(&str, &str)| {
-                plain == *short || plain.trim_end_matches('s').eq_ignore_ascii_case(kind)
-            };
-            let found = SHORT.into_iter().find(fits).map(|(_, kind)| kind);
-            found.with_context(|| format!("{word} is not an autoscaler kind: use mas, hpa or so"))
-        };
+        let known = |word| kind(word).with_context(|| format!("{word} is not an autoscaler kind: use mas, hpa or so"));
         Ok(Self {
-            kind: word.map(kind).transpose()?,
+            kind: word.map(known).transpose()?,
             name: name.unwrap_or(text.trim()).to_owned(),
         })
     }

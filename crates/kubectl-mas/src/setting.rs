@@ -40,6 +40,16 @@ impl Setting {
         self.pointer.ends_with("/tolerance")
     }
 
+    /// Returns the new value as it was written.
+    pub(crate) fn value(&self) -> &str {
+        &self.value
+    }
+
+    /// Returns the value that an object has in this field.
+    pub(crate) fn read<'a>(&self, object: &'a Value) -> Option<&'a Value> {
+        object.pointer(&self.pointer)
+    }
+
     /// Returns the steps of the field's path below `spec`.
     pub(crate) fn steps(&self) -> impl Iterator<Item = &str> {
         self.pointer.split('/').skip(2)

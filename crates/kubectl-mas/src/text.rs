@@ -29,6 +29,34 @@ pub(crate) fn figure(number: f64) -> String {
     (if decimals == 0 { &text } else { short }).to_owned()
 }
 
+/// Formats `part` as a percentage of `whole`.
+pub(crate) fn percent(part: f64, whole: f64) -> String {
+    let percent = 100.0 * part / whole.max(f64::MIN_POSITIVE);
+    if percent > 0.0 && percent < 9.95 {
+        format!("{:.1}%", percent.max(0.1))
+    } else {
+        format!("{percent:.0}%")
+    }
+}
+
+/// Formats a number with its noun, such as "1 flap" or "2.5 cores".
+pub(crate) fn counted(number: f64, noun: &str) -> String {
+    let figure = figure(number);
+    let plural = if figure == "1" { "" } else { "s" };
+    format!("{figure} {noun}{plural}")
+}
+
+/// Formats a duration roughly, in the unit that suits it.
+pub(crate) fn duration(minutes: f64) -> String {
+    if minutes < 120.0 {
+        counted(minutes.round().max(1.0), "minute")
+    } else if minutes < 72.0 * 60.0 {
+        counted((minutes / 60.0).round(), "hour")
+    } else {
+        counted((minutes / 144.0).round() / 10.0, "day")
+    }
+}
+
 /// Aligns rows into columns, as kubectl does.
 pub(crate) fn columns(rows: &[Vec<String>]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count() + 3).max();

@@ -291,7 +291,10 @@ impl Autoscaler {
 /// Returns the event for a malformed annotation (R38).
 fn annotation_warning(snapshot: &Snapshot, now: Timestamp) -> Option<(EventNote, Timestamp)> {
     let reason = reason::INVALID_ANNOTATION.to_owned();
-    Some((EventNote::condition(false, reason, snapshot.requests.invalid_pause_message()?), now))
+    Some((
+        EventNote::condition(false, reason, snapshot.requests.invalid_pause_message()?),
+        now,
+    ))
 }
 
 /// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was

@@ -34,6 +34,36 @@ async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_onl
 
 #[tokio::test]
 #[ignore = "needs ../shared"]
+async fn shared_inputs_lint_passes_patches_and_variables_and_fails_broken_triggers() {
+    for (name, expected_code, expected) in [
+        ("01-two-patches-are-two-writers", 0, ""),
+        ("02-deployment-patch-hides-requests", 0, ""),
+        (
+            "05-broken-triggers-pass-lint",
+            1,
+            "error Invalid, error Invalid, warning Invalid, error Invalid",
+        ),
+        ("06-query-without-aggregation", 0, "warning SeveralSeries"),
+        ("08-flux-variable", 0, "warning Invalid"),
+    ] {
+        let (code, output, errors) = mas(&["lint", "-o", "json", "-f", &path(&format!("../lint/{name}"))], &[]).await;
+        let findings: Vec<Value> = serde_json::from_str(&output).unwrap_or_else(|_| panic!("{errors}"));
+        let found: Vec<_> = findings
+            .iter()
+            .map(|it| format!("{} {}", it["severity"], it["rule"]))
+            .collect();
+        assert_eq!(
+            (code, &*found.join(", ").replace('"', "")),
+            (expected_code, expected),
+            "{name}: {output}"
+        );
+    }
+    let (code, _, errors) = mas(&["convert", "-f", &path("../lint/03-nine-triggers")], &[]).await;
+    assert!(code == 1 && errors.contains("at most 8"), "{errors}");
+}
+
+#[tokio::test]
+#[ignore = "needs ../shared"]
 async fn shared_inputs_convert_keeps_the_meaning_or_says_what_changed() {
     for (name, has, lacks) in [
         (

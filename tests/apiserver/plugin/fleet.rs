@@ -1,14 +1,18 @@
 //! Tests the replay of many autoscalers. `tests/cluster/replay.rs` covers the service proxy, which needs real pods.
 
 use std::fs;
-use std::time::{Duration, Instant};
+use std::process::Stdio;
+use std::time::Duration;
 
+use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::http::pooled_client;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
+use tokio::process::Command;
 
-use super::{autoscaler, hpa, mas, patched};
-use crate::test_env::assert_contains;
+use super::{autoscaler, hpa, mas, output_of, patched, plugin};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 fn named(name: &str, query: &str, spec: &Value) -> Value {
     let object = autoscaler(&json!([{"prometheus": {"query": query}, "target": {"averageValue": 10}}]));
@@ -89,6 +93,53 @@ async fn each_autoscaler_gets_a_row_sorted_by_saving_and_a_failure_stops_no_othe
     assert_contains(&page, "kubectl patch mas very-wasteful");
 }
 
+#[tokio::test]
+async fn interrupted_run_prints_the_finished_rows() {
+    let options =
+        PrometheusOptions::default().with_history("load", Duration::from_hours(1), Duration::from_secs(15), |_| 25.0);
+    let env = TestEnv::with_prometheus("interrupted", options).await;
+    env.proxy.inject_for("stuck", Fault::Hang);
+    for (name, query) in [("first", "load"), ("second", "stuck")] {
+        env.typed("create -f -", &named(name, query, &json!({})).to_string())
+            .await
+            .unwrap();
+    }
+    let flags = [
+        "replay",
+        "--since=30m",
+        "-n",
+        &env.namespace,
+        "--prometheus",
+        &env.proxy.url(),
+    ];
+    let mut command = Command::new(plugin());
+    let command = command.args(flags).env("KUBECONFIG", env.plane.kubeconfig_path());
+    let child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    eventually("the second autoscaler is being read", DEADLINE, || async {
+        let queries = env.proxy.queries();
+        queries
+            .iter()
+            .any(|it| it.contains("stuck"))
+            .then_some(())
+            .ok_or("not yet")
+    })
+    .await;
+    env.shell(&format!("kill -INT {}", child.id().unwrap())).await;
+    let output = child.wait_with_output().await.unwrap();
+    let [table, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert_eq!(output.status.code(), Some(1));
+    assert!(
+        table.contains("mas/first") && table.contains("in the cluster "),
+        "{table}"
+    );
+    assert_contains(&errors, "only 1 of 2");
+}
+
 /// Measures a replay of 100 HPAs over seven days, each with four pods that follow a daily load, scraped every minute.
 #[tokio::test]
 #[ignore = "a measurement: make replay-time"]
@@ -146,27 +197,22 @@ async fn time_of_a_fleet_replay() {
         seconds.unwrap().parse::<f64>().unwrap()
     };
     let input = json!({"kind": "List", "items": items}).to_string();
-    // The search takes the same time for each autoscaler, so it runs for only two.
-    for (flags, count) in [(&[][..], 100), (&["--suggest", "app0", "app5"], 2)] {
-        let command = [
-            "replay",
-            "-f",
-            "-",
-            "-n",
-            "shop",
-            "--since=7d",
-            "--prometheus",
-            &prometheus.url(),
-        ];
-        let (before, start) = (cpu().await, Instant::now());
-        let (_, output, errors) = mas(&[&command, flags].concat(), input.as_bytes()).await;
-        assert!(
-            output.contains(&format!("Replayed {count} of {count}")),
-            "{output}{errors}"
+    for flag in ["", "--suggest"] {
+        let script = format!(
+            "time \"$0\" replay -f - -n shop --since=7d --prometheus={} {flag}",
+            prometheus.url()
         );
+        let before = cpu().await;
+        let mut bash = Command::new("bash");
+        let bash = bash
+            .args(["-c", &script])
+            .arg(plugin())
+            .env("TIMEFORMAT", "%0R s, with %0U + %0S s of the plugin's CPU");
+        let (_, output, errors) = output_of(bash, &[], input.as_bytes()).await;
+        assert!(output.contains("Replayed 100 of 100"), "{output}{errors}");
         println!(
-            "{flags:?}: {:.0?}, with {:.0} s of Prometheus' CPU",
-            start.elapsed(),
+            "replay {flag}: {}, and {:.0} s of Prometheus'",
+            errors.lines().last().unwrap(),
             cpu().await - before
         );
     }

@@ -17,11 +17,17 @@ async fn names_labels_impersonation_and_output_formats_work_as_in_kubectl() {
         env.typed("create -f -", &object.to_string()).await.unwrap();
     }
     env.autoscale("worker", "Deployment", "worker", "").await;
+    for name in ["web", "mail", "worker"] {
+        env.create_workload("Deployment", name, 1).await;
+    }
     for (command, expected_code, has, lacks) in [
         ("convert hpa/web", 0, "name: web", "mail"),
         ("convert -l team!=shop", 0, "name: mail", "web"),
         ("lint hpa/web mas/worker", 0, "checked: 2,", "error"),
-        ("lint -l team=shop -o yaml", 0, "[]", "error"),
+        ("lint hpa web mail", 0, "checked: 2,", "error"),
+        ("why mas worker", 0, "NotEvaluated", "error"),
+        ("replay --html absent/report.html", 1, "does not exist", "Prometheus"),
+        ("lint -l team=shop -o yaml --ignore UnreachableTarget", 0, "[]", "error"),
         ("lint hpa/worker", 1, "hpa/mail, hpa/web", "checked"),
         ("list -o wide", 0, "Deployment/worker", "error"),
         ("list -o yaml", 0, "name: worker", "error"),
@@ -58,11 +64,15 @@ async fn names_labels_impersonation_and_output_formats_work_as_in_kubectl() {
 
     let completer = env.directory.join("kubectl_complete-mas");
     symlink(plugin(), &completer).unwrap();
+    let context = env.shell("kubectl config current-context").await;
+    let context = context.trim();
     for (words, expected) in [
         (&["re"][..], "replay\n:4\n"),
         (&["lint", "--str"], "--strict\n:4\n"),
         (&["lint", "-o", "y"], "yaml\n:4\n"),
         (&["lint", "-f", ""], ":0\n"),
+        (&["lint", "-n", "kube-sy"], "kube-system\n:4\n"),
+        (&["--context", ""], &format!("{context}\n:4\n")),
         (&["replay", "-n", &env.namespace, "hpa/"], "hpa/mail\nhpa/web\n:4\n"),
     ] {
         let mut command = Command::new(&completer);

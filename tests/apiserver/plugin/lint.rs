@@ -5,9 +5,9 @@ use std::time::Duration;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
-use super::{autoscaler, mas, viewer};
+use super::{autoscaler, hpa, mas, patched, viewer};
 use crate::shared::repository;
-use crate::test_env::TestEnv;
+use crate::test_env::{TestEnv, assert_mentions};
 
 #[tokio::test]
 async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
@@ -46,6 +46,7 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
         ),
     ];
     for (name, query, _) in &cases {
+        env.create_workload("Deployment", name, 1).await;
         env.apply_autoscaler(
             name,
             "Deployment",
@@ -54,10 +55,13 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
         )
         .await;
     }
-    let spec =
-        json!({"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "twice"}, "maxReplicas": 3});
-    let hpa = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "old"}, "spec": spec});
-    env.typed("create -f -", &hpa.to_string()).await.unwrap();
+    let cpu =
+        json!({"type": "Resource", "resource": {"name": "cpu", "target": {"type": "AverageValue", "averageValue": 1}}});
+    let old = patched(
+        hpa("twice"),
+        &json!({"metadata": {"name": "old"}, "spec": {"metrics": [cpu]}}),
+    );
+    env.typed("create -f -", &old.to_string()).await.unwrap();
 
     let (code, output, errors) =
         viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
@@ -78,6 +82,7 @@ async fn r1_r2_lint_warns_about_late_samples_and_fails_on_stale_ones() {
     let env = TestEnv::with_prometheus("lint-late", options).await;
     for (name, more) in [("late", ""), ("stale", ", maxSampleAgeSeconds: 60")] {
         let spec = TestEnv::spec_of("load", &format!("query: 'sum(jobs)'{more}"));
+        env.create_workload("Deployment", name, 1).await;
         env.apply_autoscaler(name, "Deployment", name, &spec).await;
     }
     let (_, output, errors) = viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
@@ -90,6 +95,52 @@ async fn r1_r2_lint_warns_about_late_samples_and_fails_on_stale_ones() {
             .any(|line| line.contains("late, metric load: ") && line.contains("jobs")),
         "{errors}"
     );
+}
+
+#[tokio::test]
+async fn lint_finds_a_missing_target_of_any_kind_in_a_cluster() {
+    let env = TestEnv::new("lint-targets").await;
+    env.create_workload("Deployment", "web", 1).await;
+    env.create_workload("ReplicaSet", "set", 1).await;
+    for (name, api_version, kind, target) in [
+        ("lower-case", "apps/v1", "deployment", "web"),
+        ("other-kind", "apps/v1", "ReplicaSet", "set"),
+        ("wrong-group", "app/v1", "Rollout", "web"),
+        ("wrong-name", "apps/v1", "deployment", "wbe"),
+    ] {
+        let target = json!({"apiVersion": api_version, "kind": kind, "name": target});
+        let object = patched(hpa(name), &json!({"spec": {"scaleTargetRef": target}}));
+        env.typed("create -f -", &object.to_string()).await.unwrap();
+    }
+    let (code, output, errors) = viewer(&env).await("lint -o json --ignore UnreachableTarget").await;
+    let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+    let found: Vec<_> = findings.iter().map(|it| json!([it["name"], it["rule"]])).collect();
+    let expected = ["wrong-group", "wrong-name"].map(|name| json!([name, "TargetNotFound"]));
+    assert_eq!((code, &found[..]), (1, &expected[..]), "{errors}");
+    // The real HPA controller accepts a kind in lower case.
+    env.shell("kubectl wait hpa/lower-case --for=condition=AbleToScale --timeout=120s")
+        .await;
+}
+
+#[tokio::test]
+async fn kustomization_is_linted_as_its_files_and_as_kubectl_renders_it() {
+    let env = TestEnv::new("lint-kustomize").await;
+    let patch = patched(
+        hpa("web"),
+        &json!({"spec": {"scaleTargetRef": null, "maxReplicas": null, "minReplicas": 12}}),
+    );
+    let script = format!(
+        "mkdir tree; echo '{}' >tree/hpa.yaml; echo '{patch}' >tree/patch.yaml
+        echo '{{resources: [hpa.yaml], patches: [{{path: patch.yaml}}]}}' >tree/kustomization.yaml
+        exec 2>&1; kubectl mas lint --strict -f tree; ! kubectl mas lint -k tree; ! kubectl mas lint -k absent",
+        hpa("web")
+    );
+    let expected = [
+        "findings: 0",
+        "must not be larger than maxReplicas",
+        "kubectl kustomize failed",
+    ];
+    assert_mentions(&env.shell(&script).await, &expected);
 }
 
 #[tokio::test]

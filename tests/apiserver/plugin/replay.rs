@@ -188,13 +188,40 @@ async fn suggested_command_patches_an_hpa_whose_manifest_has_no_metrics() {
     env.typed("create -f -", &hpa.to_string()).await.unwrap();
     let target = "--set=metrics[0].resource.target.averageUtilization=90";
     let outcome = replayed(&prometheus, &hpa, &["--since=2h", "--suggest", target]).await;
-    let command = outcome.unwrap()["search"]["suggestions"][0]["command"].take();
-    let command = command.as_str().unwrap().replace('\'', "");
+    let suggestion = outcome.unwrap()["search"]["suggestions"][0].take();
+    let command = suggestion["command"].as_str().unwrap().replace('\'', "");
     let command = command.replace("kubectl ", "").replace(" -n shop", "");
     let patched = env.typed(&format!("{command} -o json"), "").await.unwrap();
     let spec = &serde_json::from_str::<Value>(&patched).unwrap()["spec"];
     assert!(spec["minReplicas"].as_u64().unwrap() < 8, "{spec}");
     assert_eq!(spec["metrics"][0]["resource"]["target"]["averageUtilization"], 90);
+
+    env.typed("replace -f -", &hpa.to_string()).await.unwrap();
+    let yaml = suggestion["yaml"].as_str().unwrap().replace("namespace: shop", "");
+    let merged = env
+        .typed("patch hpa web --type=merge --patch-file=/dev/stdin -o json", &yaml)
+        .await;
+    assert_eq!(serde_json::from_str::<Value>(&merged.unwrap()).unwrap()["spec"], *spec);
+}
+
+#[tokio::test]
+async fn series_of_a_crashed_container_soon_gives_way_to_that_of_its_replacement() {
+    let series = |id: &str| {
+        format!(
+            r#"container_memory_working_set_bytes{{namespace="shop",pod="web-5d8f7-bcdfg",container="app",id="{id}"}}"#
+        )
+    };
+    let options = PrometheusOptions::default()
+        .with_history_until(series("old"), (HOUR, 12 * STEP), STEP, |_| 50.0)
+        .with_history(series("new"), 12 * STEP, STEP, |_| 20.0);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let until = format!("--until={}", jiff::Timestamp::now());
+    let mut manifest = autoscaler(&json!([{"resource": {"name": "memory", "target": {"averageValue": 10}}}]));
+    manifest["spec"]["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 0}});
+    let outcome = replayed(&prometheus, &manifest, &["--since=30m", &until])
+        .await
+        .unwrap();
+    assert_eq!(replica_counts(&outcome["present"]), [5, 2]);
 }
 
 #[tokio::test]

@@ -96,7 +96,8 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
         &env.wait_summary("web", "Ready", "False", "TargetManaged").await,
         &["spec.ownerCheck"],
     );
-    env.edit("web", json!({"spec": {"ownerCheck": "Disabled", "minReplicas": 3}})).await;
+    env.edit("web", json!({"spec": {"ownerCheck": "Disabled", "minReplicas": 3}}))
+        .await;
     for _ in 0..2 {
         env.wait_wanted("Deployment", "web", 5).await;
         env.shell(r#"kubectl patch deployment web --field-manager=owner -p '{"spec": {"replicas": 2}}'"#)

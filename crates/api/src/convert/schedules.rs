@@ -396,7 +396,11 @@ mod tests {
             assert_eq!(report(effective, false), "");
         }
         // A minimum overrides the night's maximum only if their periods meet.
-        for (from, until, is_effective) in [("08:00", "22:00", false), ("08:00", "22:01", true), ("05:00", "07:00", true)] {
+        for (from, until, is_effective) in [
+            ("08:00", "22:00", false),
+            ("08:00", "22:01", true),
+            ("05:00", "07:00", true),
+        ] {
             let found = report(json!({"minReplicas": 1, "from": from, "until": until}), true);
             assert_eq!(found.is_empty(), is_effective, "{from} to {until}: {found}");
         }

@@ -59,18 +59,29 @@ impl Flags {
             context: self.context.clone(),
             ..KubeConfigOptions::default()
         };
-        // Like kubectl, skip the files in `KUBECONFIG` that do not exist.
+        Ok(match self.listed_kubeconfig()? {
+            Some(config) => Config::from_custom_kubeconfig(config, &options).await?,
+            None if self.context.is_some() => Config::from_kubeconfig(&options).await?,
+            None => Config::infer().await?,
+        })
+    }
+
+    /// Reads the kubeconfig, if there is one.
+    pub(super) fn kubeconfig(&self) -> Result<Option<Kubeconfig>> {
+        Ok(self.listed_kubeconfig()?.or_else(|| Kubeconfig::read().ok()))
+    }
+
+    /// Reads the files that `--kubeconfig` or `KUBECONFIG` names. Like kubectl, skips those in `KUBECONFIG` that do not
+    /// exist.
+    fn listed_kubeconfig(&self) -> Result<Option<Kubeconfig>> {
         let listed = env::var_os("KUBECONFIG").unwrap_or_default();
         let listed: Vec<PathBuf> = env::split_paths(&listed).filter(|path| path.exists()).collect();
         let files = self.kubeconfig.clone().map_or(listed, |path| vec![path]);
-        Ok(match (files.as_slice(), &self.context) {
-            ([], None) => Config::infer().await?,
-            ([], Some(_)) => Config::from_kubeconfig(&options).await?,
-            (files, _) => {
-                let merge = |all: Kubeconfig, path| all.merge(Kubeconfig::read_from(path)?);
-                Config::from_custom_kubeconfig(files.iter().try_fold(Kubeconfig::default(), merge)?, &options).await?
-            }
-        })
+        if files.is_empty() {
+            return Ok(None);
+        }
+        let merge = |all: Kubeconfig, path| all.merge(Kubeconfig::read_from(path)?);
+        Ok(Some(files.iter().try_fold(Kubeconfig::default(), merge)?))
     }
 }
 

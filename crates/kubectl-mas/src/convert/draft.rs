@@ -2,6 +2,7 @@
 //! that HPAs and `ScaledObject`s share.
 
 use anyhow::{Context, Result, bail, ensure};
+use autoscaler_api::limits::MAX_METRICS;
 use autoscaler_api::v1beta1::{Spec, VERSION};
 use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
@@ -144,6 +145,11 @@ impl Draft {
 
 /// Checks those validation rules of the CRD that a converted object might violate.
 fn ensure_rules(spec: &Spec) -> Result<()> {
+    let count = spec.metrics.len();
+    ensure!(
+        count <= MAX_METRICS,
+        "spec.metrics may have at most {MAX_METRICS} metrics, but would have {count}"
+    );
     for (index, metric) in spec.metrics.iter().enumerate() {
         let sources = usize::from(metric.prometheus.is_some()) + metric.hpa_sources().count();
         ensure!(
@@ -191,6 +197,10 @@ pub(crate) fn clean(value: &mut Value) {
 /// Converts a `scaleTargetRef`. Replaces an `apiVersion` that is missing or no longer served, because only the HPA
 /// tolerates that.
 fn target(old: &Value) -> Result<Value> {
+    ensure!(
+        !old.is_null(),
+        "it has no spec.scaleTargetRef. If it is a kustomize patch, use -k"
+    );
     let (name, kind) = (
         name(old, "spec.scaleTargetRef.name")?,
         old["kind"]

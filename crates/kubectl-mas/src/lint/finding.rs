@@ -5,6 +5,7 @@ use std::fmt;
 use autoscaler_core::queue::QueuePart;
 use clap::ValueEnum;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::manifest::Manifest;
@@ -15,6 +16,7 @@ use crate::text::one_line;
 /// The JSON pointer of the query, relative to its metric.
 pub(super) const QUERY: &str = "/prometheus/query";
 const FORMULA: &str = "/spec/advanced/scalingModifiers/formula";
+const SUBSTITUTE_FIRST: &str = "substitute the variable first, as with flux envsubst < FILE | kubectl mas lint -f -";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
 #[value(rename_all = "PascalCase")]
@@ -40,6 +42,8 @@ pub(super) enum Rule {
     MemoryUnit,
     WaitingJobsOnly,
     SumOfAverages,
+    NoTimeZone,
+    TargetNotFound,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -109,7 +113,11 @@ impl Mistake {
     }
 
     /// Converts the mistake to a `Finding`, by looking up the file and the line of the wrong field in the manifest.
-    pub(super) fn locate(self, manifest: &Manifest) -> Finding {
+    pub(super) fn locate(mut self, manifest: &Manifest) -> Finding {
+        let written = manifest.object.pointer(&self.place).and_then(Value::as_str);
+        if self.rule == Rule::Invalid && written.is_some_and(|text| text.contains("${")) {
+            self = self.guessed(true).better(SUBSTITUTE_FIRST.to_owned());
+        }
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         let (file, line) = manifest.place(&self.place).unzip();
         Finding {

@@ -23,6 +23,13 @@ pub(super) fn mistakes(Autoscaler { spec, metrics, .. }: &Autoscaler) -> Vec<Mis
     if spec.forecast.is_none() {
         return mistakes;
     }
+    if spec.time_zone.is_none() {
+        let message = "without spec.timeZone, the forecast is an hour off for days after each clock change";
+        let better =
+            "the time zone of your users, such as timeZone: Europe/Berlin, or UTC if the load ignores clock changes";
+        let mistake = Mistake::new(Rule::NoTimeZone, "/spec/forecast", message);
+        mistakes.push(mistake.better(better.to_owned()).guessed(true));
+    }
     let with_forecast = || metrics.iter().filter(|metric| metric.supports_forecast);
     if with_forecast().all(Metric::is_a_queue) {
         let message = "a queue's length is a poor input for a forecast, because a good forecast keeps the queue short, \

@@ -84,6 +84,8 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
         });
     let others = query.pitfalls().into_iter().filter_map(|pitfall| match pitfall {
         Pitfall::RawMetric(name) => raw_counter(&name, plan, facts, query.with_fixes(&[Fix::Rate(range)])),
+        // The query result shows how many series there are.
+        Pitfall::BareRate if facts.has_prometheus => None,
         other => pitfall_mistake(&other, metric),
     });
     short
@@ -129,13 +131,19 @@ fn rate_of_gauge(plan: &QueryPlan, facts: &Facts) -> Option<Mistake> {
 
 fn pitfall_mistake(pitfall: &Pitfall, metric: &Metric) -> Option<Mistake> {
     let written = metric.spec.prometheus.as_ref()?;
+    let needs_one = written.query.per_pod.is_none() && written.series.is_none();
     let (rule, message, better) = match pitfall {
         Pitfall::RangeResult => (
             Rule::RangeResult,
             "the query returns a range of samples, but must return one number",
             "remove the range, or put it inside a function such as rate or max_over_time",
         ),
-        Pitfall::ByPod if written.query.per_pod.is_none() && written.series.is_none() => (
+        Pitfall::BareRate if needs_one => (
+            Rule::SeveralSeries,
+            "a rate returns one series for each pod that exports the counter, but the query must return one",
+            "aggregate it, as in sum(rate(…))",
+        ),
+        Pitfall::ByPod if needs_one => (
             Rule::SeveralSeries,
             "the query returns one series for each pod, but must return one",
             "remove by (pod), so that the query aggregates all pods",
@@ -150,7 +158,8 @@ fn pitfall_mistake(pitfall: &Pitfall, metric: &Metric) -> Option<Mistake> {
             "the rate of a sum jumps whenever one of its counters restarts or ends",
             "take the rate first, as in sum(rate(…[5m]))",
         ),
-        Pitfall::ByPod | Pitfall::Quantile | Pitfall::RawMetric(_) => return None,
+        Pitfall::BareRate | Pitfall::ByPod | Pitfall::Quantile | Pitfall::RawMetric(_) => return None,
     };
-    Some(Mistake::new(rule, QUERY, message).better(better.to_owned()))
+    let mistake = Mistake::new(rule, QUERY, message).better(better.to_owned());
+    Some(mistake.guessed(*pitfall == Pitfall::BareRate))
 }

@@ -211,6 +211,9 @@ specs:
                 properties: {name: *text, kind: {enum: [TriggerAuthentication, ClusterTriggerAuthentication]}}
             # KEDA's controller checks these, and not its CRD.
             x-kubernetes-validations:
+            - rule: self.type != 'prometheus' || has(self.metadata.serverAddress)
+              message: is required
+              fieldPath: .metadata.serverAddress
             - rule: self.type != 'prometheus' || has(self.metadata.query)
               message: is required
               fieldPath: .metadata.query

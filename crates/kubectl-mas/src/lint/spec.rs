@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use super::finding::{Mistake, Rule};
 use super::validator::Validator;
 use crate::autoscaler::Autoscaler;
-use crate::convert::HPA;
 use crate::documents::Document;
 use crate::manifest::Manifest;
 use crate::setting::pointer;
@@ -44,7 +43,7 @@ impl Schemas {
     }
 
     /// Returns the reasons for which the API server would reject a manifest.
-    pub(super) fn mistakes(&mut self, manifest @ Manifest { object, .. }: &Manifest) -> Vec<Mistake> {
+    pub(super) fn mistakes(&mut self, manifest @ Manifest { object, .. }: &Manifest, is_patch: bool) -> Vec<Mistake> {
         if !manifest.is_from_a_file() {
             return Vec::new();
         }
@@ -54,12 +53,6 @@ impl Schemas {
             let message = "the API version is unknown, or is no longer served";
             let better = current.map(|version| format!("apiVersion: {version}, with the fields of that version"));
             return vec![Mistake::new(Rule::Invalid, "/apiVersion", message).better(better)];
-        };
-        let lacks = |pointer: &str| object.pointer(pointer).is_none();
-        let is_patch = match manifest.kind() {
-            KIND => false,
-            HPA => lacks("/spec/scaleTargetRef") || lacks("/spec/scaleTargetRef/kind") && lacks("/spec/maxReplicas"),
-            _ => lacks("/spec/scaleTargetRef"),
         };
         self.validator.mistakes(schema, object.clone(), is_patch)
     }

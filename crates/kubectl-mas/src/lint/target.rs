@@ -1,7 +1,6 @@
 //! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
-use autoscaler_promql::plan::Pitfall;
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
@@ -15,17 +14,14 @@ const LOAD: &str = "THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE";
 /// A memory target value below one mebibyte lacks its unit, or has the wrong one.
 const LEAST_MEMORY: f64 = 1_048_576.0;
 
+/// A CPU target value of this many cores for each pod probably lacks its unit.
+const MANY_CORES: f64 = 50.0;
+
 /// Returns the mistake in a metric's `target` field, if there is one. `tolerance` is the scale-up tolerance.
 pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
     let is_one_number = metric.spec.query().is_none_or(|query| query.per_pod.is_none());
-    let is_quantile = || {
-        metric
-            .query
-            .as_ref()
-            .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
-    };
     // The `target` of an HPA-style metric needs a `type` field, but the `target` of a Prometheus metric has none.
     let kind = if metric.query.is_some() {
         ""
@@ -48,7 +44,7 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
                            maxReplicas or minReplicas";
             per_replica(Rule::UnreachableTarget, message).only_if("it is the total load")
         }
-        TargetKind::AverageValue if is_one_number && is_quantile() => {
+        TargetKind::AverageValue if is_one_number && metric.is_a_quantile() => {
             as_value("the query returns a quantile, such as a latency, and averageValue divides it by the replicas")
         }
         TargetKind::AverageValue if is_one_number && metric.is_mean() && !metric.is_a_queue() => {
@@ -67,6 +63,18 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
                 .ok()
                 .map(|number| format!("{number}Mi, if you meant mebibytes"));
             Mistake::new(Rule::MemoryUnit, &place, message).better(better)
+        }
+        TargetKind::AverageValue
+            if metric.resource().is_some_and(|(name, _)| name == "cpu") && target.amount().as_f64() >= MANY_CORES =>
+        {
+            let cores = figure(target.amount().as_f64());
+            Mistake::new(
+                Rule::UnreachableTarget,
+                &place,
+                format!("the target value is {cores} cores for each pod"),
+            )
+            .better(format!("{cores}m"))
+            .only_if("you meant millicores")
         }
         TargetKind::Utilization | TargetKind::AverageValue => {
             unreachable_resource_target(metric, &place, workload?, tolerance)?

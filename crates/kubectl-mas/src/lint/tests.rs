@@ -26,6 +26,8 @@ fn valid() -> String {
     web("sum(rate(a_total[4m]))", "averageValue")
 }
 
+const FORECAST: &str = "forecast: {readyAfterSeconds: 60}\n  timeZone: UTC";
+
 const HPA: &str =
     "apiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\nmetadata: {name: old}\nspec:\n  maxReplicas: 3\n";
 
@@ -87,6 +89,7 @@ async fn linted(text: &str) -> Vec<String> {
 )]
 #[case("histogram_quantile(0.9, sum(rate(a_bucket[5m])))", "value", "12 QuantileWithoutLe")]
 #[case("sum by (pod) (rate(a_total[5m]))", "averageValue", "12 SeveralSeries")]
+#[case("rate(a_total[5m])", "averageValue", "12 SeveralSeries? ")]
 #[case("a[5m]", "averageValue", "12 RangeResult")]
 #[case("rate(sum(a_total)[5m:])", "averageValue", "12 RateOfSum")]
 #[case("sum(a)", "averageValue: 1, value", "13 Invalid -")]
@@ -125,7 +128,9 @@ async fn lint_reports_workload_replicas_and_resources_that_hinder_autoscaling(
     #[case] resources: &str,
     #[case] expected: &[&str],
 ) {
-    let spec = format!("{{{replicas}template: {{spec: {{containers: [{{name: app, resources: {resources}}}]}}}}}}");
+    let spec = format!(
+        "{{{replicas}selector: {{}}, template: {{spec: {{containers: [{{name: app, resources: {resources}}}]}}}}}}"
+    );
     let text = format!(
         "{}---\nkind: Deployment\nmetadata: {{name: web}}\nspec: {spec}\n",
         valid()
@@ -146,9 +151,73 @@ async fn lint_reports_a_spec_that_the_api_server_would_reject() {
 
 #[tokio::test]
 async fn kustomize_patch_is_checked_only_for_the_fields_that_it_has() {
-    let (found, warnings) = findings(&format!("{HPA}  $patch: merge")).await;
-    assert!(found.is_empty() && warnings[0].contains("is not checked"), "{found:?}");
+    let two = format!("{HPA}  $patch: merge\n---\n{}", HPA.replace("old", "other"));
+    assert_eq!(linted(&two).await, [""; 0]);
     assert_eq!(linted(&format!("{HPA}  minReplica: 2")).await, ["6 Invalid -"]);
+}
+
+#[tokio::test]
+async fn metric_autoscaler_without_a_target_is_a_patch_only_beside_its_base_or_a_kustomization() {
+    let patch = WEB.split("  scaleTargetRef").next().unwrap().to_owned() + "  minReplicas: 20\n";
+    assert!(!linted(&patch).await.is_empty());
+    for other in [valid(), "kind: Kustomization".to_owned()] {
+        assert_eq!(linted(&format!("{patch}---\n{other}")).await, [""; 0]);
+    }
+}
+
+#[rstest]
+#[case::patch_sets_the_image("resources: {requests: {cpu: 1}}", "image: app", 0)]
+#[case::patch_adds_the_request("image: app", "resources: {requests: {cpu: 1}}", 0)]
+#[case::neither_has_a_request("image: app", "image: app", 1)]
+#[tokio::test]
+async fn patch_of_a_workload_does_not_replace_its_base(#[case] base: &str, #[case] patch: &str, #[case] count: usize) {
+    let workload = |selector: &str, field: &str| {
+        let template = format!("template: {{spec: {{containers: [{{name: app, {field}}}]}}}}");
+        format!("---\nkind: Deployment\nmetadata: {{name: web}}\nspec: {{{selector}{template}}}\n")
+    };
+    let text = valid() + &workload("selector: {}, ", base) + &workload("", patch);
+    assert_eq!(linted(&text).await.len(), count);
+}
+
+#[tokio::test]
+async fn replicas_beside_an_hpa_and_an_unsubstituted_variable_are_only_warnings() {
+    let hpa = format!("{HPA}  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: web}}\n");
+    let found = linted(&format!(
+        "{hpa}---\nkind: Deployment\nmetadata: {{name: web}}\nspec: {{replicas: 2}}"
+    ))
+    .await;
+    assert_eq!(found, [format!("10 TwoWriters? {}", writers::HAND_OVER)]);
+    let found = linted(&hpa.replace("old", "'${NAME}'")).await;
+    assert!(
+        found.len() == 1 && found[0].starts_with("3 Invalid? substitute"),
+        "{found:?}"
+    );
+}
+
+#[rstest]
+#[case("cron", "timezone: UTC, start: '*/5 6 * * *', end: 0 20 * * *, desiredReplicas: '2'", &[])]
+#[case("cron", "timezone: UTC, start: '06:30', end: 0 20 * * *, desiredReplicas: '2'", &[Severity::Error])]
+#[case("cron", "timezone: Europe/Berln, start: 0 6 * * *, end: 0 20 * * *, desiredReplicas: '2'", &[Severity::Error])]
+#[case("cron", "start: 0 6 * * *, end: 0 20 * * *, desiredReplicas: '2'", &[Severity::Error])]
+#[case("prometheus", "query: sum(a), threshold: '1'", &[Severity::Error])]
+#[case("promethues", "query: sum(a)", &[Severity::Warning])]
+#[case("aws-sqs-queue", "queueLength: '5'", &[])]
+#[tokio::test]
+async fn trigger_that_keda_cannot_run_is_found(
+    #[case] kind: &str,
+    #[case] metadata: &str,
+    #[case] expected: &[Severity],
+) {
+    let text = format!(
+        "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\nmetadata: {{name: web}}\nspec:\n  scaleTargetRef: {{name: web}}\n  \
+         triggers: [{{type: {kind}, metadata: {{{metadata}}}}}]"
+    );
+    let (found, _) = findings(&text).await;
+    assert_eq!(
+        found.iter().map(|it| it.severity).collect::<Vec<_>>(),
+        expected,
+        "{found:?}"
+    );
 }
 
 #[rstest]
@@ -176,7 +245,7 @@ async fn memory_target_value_needs_a_unit_of_bytes(#[case] amount: &str, #[case]
 async fn lint_reports_an_invalid_scaled_object(#[case] field: &str, #[case] threshold: &str, #[case] expected: &str) {
     let text = format!(
         "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\nmetadata: {{name: web}}\nspec:\n  scaleTargetRef: {{name: web}}\n  {field}\n  \
-         triggers: [{{type: prometheus, metadata: {{query: sum(a), threshold: {threshold}}}}}]"
+         triggers: [{{type: prometheus, metadata: {{serverAddress: a, query: sum(a), threshold: {threshold}}}}}]"
     );
     assert_eq!(linted(&text).await, [expected]);
 }
@@ -226,6 +295,7 @@ items:
         query: |
           sum(jobs_pending)
           or vector(0)
+        serverAddress: http://prometheus
 ";
     let expected = [
         "11 ValueForQueue? only if it is the length of a queue: metricType: AverageValue, with the target value THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE",
@@ -268,14 +338,15 @@ async fn lint_warns_about_a_datadog_metric_without_the_always_active_annotation(
 }
 
 #[rstest]
-#[case::queue(
-    "sum(jobs_waiting)",
+#[case::queue("sum(jobs_waiting)", "averageValue", FORECAST, Some("12 ForecastOfQueue"))]
+#[case::rate("sum(rate(a_total[4m]))", "averageValue", FORECAST, None)]
+#[case::no_total("avg(a)", "value", FORECAST, Some("14 NoForecast"))]
+#[case::no_time_zone(
+    "sum(a)",
     "averageValue",
     "forecast: {readyAfterSeconds: 60}",
-    Some("12 ForecastOfQueue")
+    Some("14 NoTimeZone?")
 )]
-#[case::rate("sum(rate(a_total[4m]))", "averageValue", "forecast: {readyAfterSeconds: 60}", None)]
-#[case::no_total("avg(a)", "value", "forecast: {readyAfterSeconds: 60}", Some("14 NoForecast"))]
 #[case::time_zone("sum(a)", "averageValue", "timeZone: Mars/Olympus", Some("14 Invalid"))]
 #[tokio::test]
 async fn lint_reports_an_unsuitable_forecast_and_an_unknown_time_zone(
@@ -316,7 +387,7 @@ async fn lint_reports_an_unsuitable_forecast_and_an_unknown_time_zone(
 )]
 #[case("queue: {waiting: 'sum(a', running: sum(b)}", "9 RefusedQuery")]
 #[case(
-    "queue: {waiting: sum(a), running: sum(b)}\n  forecast: {readyAfterSeconds: 60}",
+    "queue: {waiting: sum(a), running: sum(b)}\n  forecast: {readyAfterSeconds: 60}\n  timeZone: UTC",
     "10 NoForecast"
 )]
 #[tokio::test]

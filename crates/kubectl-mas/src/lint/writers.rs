@@ -1,11 +1,11 @@
 //! Finds workloads whose replicas are set by more than one writer (R22).
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use autoscaler_api::KIND;
 
 use super::finding::{Finding, Mistake, Rule};
+use super::patches::is_complete;
 use crate::manifest::Manifest;
 
 pub(super) const HAND_OVER: &str = "do not just delete the field, because the next apply would set 1 replica. With plain kubectl \
@@ -14,7 +14,8 @@ pub(super) const HAND_OVER: &str = "do not just delete the field, because the ne
 
 /// Returns each finding with the autoscaler that it concerns.
 pub(super) fn findings(manifests: &[Manifest]) -> Vec<(&Manifest, Finding)> {
-    let mut writers: Vec<&Manifest> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
+    let is_writer = |it: &&Manifest| it.is_autoscaler() && it.acts() && is_complete(it);
+    let mut writers: Vec<&Manifest> = manifests.iter().filter(is_writer).collect();
     // Sort as the operator does in a conflict: HPAs and `ScaledObject`s take precedence over a `MetricAutoscaler`, and
     // older objects over newer ones.
     writers.sort_by_key(|writer| {
@@ -38,8 +39,7 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<(&Manifest, Finding)> {
             let better = (writer.kind() == KIND).then(|| "until then, mode: DryRun".to_owned());
             let mistake = Mistake::new(Rule::TwoWriters, "/spec/scaleTargetRef", message);
             // Directories often stand for different clusters or namespaces, as kustomize's overlays do.
-            let [own, others] = [writer, other].map(|it| it.place("").and_then(|(file, _)| Path::new(file).parent()));
-            let mistake = if own == others {
+            let mistake = if writer.directory() == other.directory() {
                 mistake.better(better)
             } else {
                 mistake
@@ -62,7 +62,8 @@ pub(super) fn findings(manifests: &[Manifest]) -> Vec<(&Manifest, Finding)> {
                 writer.kind(),
                 writer.name()
             );
-            let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message);
+            // An HPA corrects the reset, but the operator may refuse to scale (R22).
+            let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message).guessed(writer.kind() != KIND);
             findings.push((writer, mistake.better(HAND_OVER.to_owned()).locate(workload)));
         }
     }

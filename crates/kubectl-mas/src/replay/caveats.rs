@@ -16,8 +16,6 @@ const ALWAYS: [&str; 2] = [
     "How long a queue would have been. Its recorded length depends on the replicas at that time.",
 ];
 
-const WEEK_IN_MINUTES: f64 = 7.0 * 24.0 * 60.0;
-
 /// Returns the limitations of this replay, the most specific first. `real` is the score of the recorded replicas. If
 /// none are recorded, it is the score of the replay with the current settings.
 pub(super) fn list(choice: &Choice, real: &Score, suggests: bool) -> Vec<String> {
@@ -27,8 +25,8 @@ pub(super) fn list(choice: &Choice, real: &Score, suggests: bool) -> Vec<String>
             caveats.push(caveat);
         }
     }
-    if suggests && real.minutes < WEEK_IN_MINUTES * 1.5 {
-        caveats.push("Whether a suggestion holds on other days: the search has seen less than a week.".to_owned());
+    if suggests && real.is_under_a_week() {
+        caveats.push("Whether a suggestion holds on other days: the data covers less than a week.".to_owned());
     }
     caveats.extend(ALWAYS.map(str::to_owned));
     if real.short_minutes > 0.0 {

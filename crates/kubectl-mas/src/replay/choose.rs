@@ -9,7 +9,7 @@ use autoscaler_core::Policy;
 use serde_json::Value;
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::TENANT_FIELDS;
+use crate::convert::{Effect, TENANT_FIELDS};
 use crate::manifest::{Identity, Manifest};
 use crate::prometheus::{Server, split_url};
 use crate::setting::Setting;
@@ -42,6 +42,28 @@ impl Choice {
     /// Returns the autoscaler that suggestions start from.
     pub(super) fn base(&self) -> &Autoscaler {
         self.changed.as_ref().unwrap_or(&self.present)
+    }
+
+    /// Returns why a replay cannot show what other settings would cost, if it cannot.
+    pub(super) fn why_no_saving(&self) -> Option<String> {
+        self.all().find_map(|autoscaler| {
+            if autoscaler.spec.queue.is_some() {
+                return Some("the backlog of its queue depends on the replicas".to_owned());
+            }
+            if let Some(metric) = autoscaler.metrics.iter().find(|metric| metric.depends_on_replicas()) {
+                let what = if metric.is_a_queue() {
+                    "is the length of a queue, which "
+                } else {
+                    ""
+                };
+                return Some(format!("metric {} {what}depends on the replicas", metric.name()));
+            }
+            let lacks_trigger = autoscaler
+                .notes
+                .iter()
+                .any(|note| note.effect == Effect::DroppedTrigger);
+            lacks_trigger.then(|| "one of its triggers cannot be replayed".to_owned())
+        })
     }
 
     pub(super) fn policies(&self) -> Vec<&Policy> {

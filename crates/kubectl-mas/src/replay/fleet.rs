@@ -1,92 +1,54 @@
-//! Replays many autoscalers, and keeps one row for each. They run one after another, so that Prometheus gets one
-//! request at a time.
+//! Replays many autoscalers, and keeps one row for each. Prometheus gets one request at a time, while all cores replay
+//! the data that has arrived.
 
-mod report;
+mod csv;
+mod html;
+mod prices;
+mod row;
+mod table;
+mod totals;
 
+use std::cell::Cell;
 use std::collections::HashSet;
+use std::num::NonZero;
+use std::thread::available_parallelism;
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
+use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use serde::Serialize;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::spawn_blocking;
 
-use super::choose::Workloads;
-use super::holdout::Search;
-use super::score::Score;
-use super::{Replayer, progress, summary, write};
+pub(super) use self::prices::Prices;
+use self::row::{Replay, Row};
+use self::totals::Totals;
+use super::choose::{Choice, Workloads, precedence};
+use super::outcome::Outcome;
+use super::timeline::{Loads, Timeline, to_f64};
+use super::{Format, Replayer, progress, write};
 use crate::manifest::Manifest;
 use crate::selection::{Name, listed};
-use crate::setting::Setting;
-use crate::{CommandOutput, Output, formatted};
+use crate::text::duration;
+use crate::{CommandOutput, formatted};
 
 /// The result, as `-o json` prints it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Fleet {
+    /// The cluster's name in the kubeconfig, unless the autoscalers come from files.
+    cluster: Option<String>,
     prometheus: String,
     since: Timestamp,
     until: Timestamp,
+    prices: Prices,
     totals: Totals,
-    /// The rows: those with the largest saving first, then the most expensive, and last those without a replay.
+    namespaces: Vec<Totals>,
+    /// The rows: risks first, then the largest savings, then healthy autoscalers, and last those without a replay.
     autoscalers: Vec<Row>,
     #[serde(skip)]
     suggests: bool,
-}
-
-/// The sums over all workloads. A workload with several autoscalers counts once.
-#[derive(Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Totals {
-    replayed: usize,
-    not_replayed: usize,
-    pod_hours: f64,
-    short_minutes: f64,
-    flaps: u32,
-    saved_pod_hours: f64,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Row {
-    namespace: String,
-    kind: String,
-    name: String,
-    /// The reason why the autoscaler was not replayed.
-    reason: Option<String>,
-    #[serde(flatten)]
-    replay: Option<Replay>,
-    #[serde(skip)]
-    short_name: String,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Replay {
-    conclusion: String,
-    /// Whether the replay matches the recorded replicas. `None` if they cannot tell.
-    matches_record: Option<bool>,
-    /// The autoscaler that scales the workload now, if it is another one.
-    scaled_by: Option<String>,
-    /// The score of a replay of this autoscaler's own settings.
-    #[serde(flatten)]
-    score: Score,
-    /// Whether a search for cheaper settings ran. It needs `--suggest` and enough data.
-    searched: bool,
-    saving: Option<Saving>,
-    /// The plot and the details as HTML. It is rendered at once, so that the steps of a replay need not be kept.
-    #[serde(skip)]
-    section: String,
-}
-
-/// The best suggestion.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Saving {
-    /// The saving in the last third of the period, which the search has not seen.
-    percent: f64,
-    /// That percentage of the pod-hours of the whole period.
-    pod_hours: f64,
-    settings: Vec<Setting>,
-    command: Option<String>,
 }
 
 pub(super) async fn run(
@@ -97,104 +59,113 @@ pub(super) async fn run(
 ) -> Result<()> {
     let arguments = replayer.arguments;
     ensure!(
-        arguments.set.is_empty() && arguments.svg.is_none() && !arguments.hints.is_specific(),
-        "--set, --query, --request and --svg apply to one autoscaler, so name one: {}",
+        arguments.set.is_empty() && arguments.svg.is_none() && (!arguments.hints.is_specific() || selected.len() == 1),
+        "--set, --query, --request and --svg apply to the report of one autoscaler, so name one: {}",
         listed(selected)
     );
-    let (workloads, mut counted) = (Workloads::new(manifests), HashSet::new());
-    let (mut rows, mut totals) = (Vec::new(), Totals::default());
-    // Take the autoscalers that really scale first, so that the totals count them and not their replacements.
-    let mut selected = selected.to_vec();
-    selected.sort_by_key(|it| super::choose::precedence(it));
-    for (manifest, number) in selected.iter().zip(1..) {
-        let ([namespace, kind, name], short_name) =
-            (manifest.identity().map(str::to_owned), Name::of(manifest).to_string());
-        progress::say(&format!(
-            "[{number}/{}] replaying {short_name} in {namespace}",
-            selected.len()
+    let mut rows = rows(replayer, &Workloads::new(manifests), selected).await?;
+    if rows.len() < selected.len() {
+        let (done, all) = (rows.len(), selected.len());
+        out.errors.push(format!(
+            "interrupted, so the report has only {done} of {all} autoscalers"
         ));
-        let result = replay(replayer, &workloads, manifest).await;
-        match &result {
-            Ok(replay) => totals.add(replay, counted.insert(manifest.target())),
-            Err(_) => totals.not_replayed += 1,
-        }
-        let reason = result.as_ref().err().map(|error| format!("{error:#}"));
-        rows.push(Row {
-            namespace,
-            kind,
-            name,
-            reason,
-            replay: result.ok(),
-            short_name,
-        });
     }
-    let rank = |row: &Row| {
-        row.replay
-            .as_ref()
-            .map(|it| (it.saving.as_ref().map(|it| it.pod_hours), it.score.pod_hours))
-    };
-    rows.sort_by(|one, other| rank(other).partial_cmp(&rank(one)).unwrap_or(std::cmp::Ordering::Equal));
+    rows.sort_by(Row::by_urgency);
     let fleet = Fleet {
+        cluster: replayer.cluster.clone(),
         prometheus: replayer.server.address.clone(),
         since: replayer.period.0,
         until: replayer.period.1,
-        totals,
+        prices: arguments.prices,
+        totals: Totals::new(None, rows.iter()),
+        namespaces: totals::by_namespace(&rows),
         autoscalers: rows,
         suggests: arguments.suggest,
     };
-    out.output = formatted(arguments.output, &fleet, || {
-        report::text(&fleet, arguments.output == Some(Output::Wide))
+    out.output = formatted(arguments.output.and_then(Format::shared), &fleet, || {
+        match arguments.output {
+            Some(Format::Csv) => csv::text(&fleet),
+            format => table::text(&fleet, format == Some(Format::Wide)),
+        }
     })?;
     if let Some(file) = &arguments.html {
-        write(file, &report::html(&fleet), out);
+        write(file, &html::page(&fleet), out);
     }
     ensure!(fleet.totals.replayed > 0, "no autoscaler could be replayed");
     Ok(())
 }
 
-async fn replay(replayer: &Replayer<'_>, workloads: &Workloads<'_>, manifest: &Manifest) -> Result<Replay> {
+/// Returns a row for each autoscaler. After an interrupt, returns those whose data had arrived.
+async fn rows(replayer: &Replayer<'_>, workloads: &Workloads<'_>, selected: &[&Manifest]) -> Result<Vec<Row>> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    let stop = async {
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+    };
+    // Take the autoscalers that really scale first, so that the totals count them and not their replacements.
+    let mut selected = selected.to_vec();
+    selected.sort_by_key(|it| precedence(it));
+    let began = Instant::now();
+    let finished = Cell::new(0);
+    let gather = async |(manifest, number): (&&Manifest, usize)| {
+        let left = time_left(began, finished.get(), selected.len());
+        let (name, namespace) = (Name::of(manifest), manifest.identity()[0]);
+        progress::say(&format!(
+            "[{number}/{}] replaying {name} in {namespace}{left}",
+            selected.len()
+        ));
+        gather(replayer, workloads, manifest).await
+    };
+    let evaluate = async |gathered: Result<Gathered>| {
+        let replay = evaluate(replayer, gathered).await;
+        finished.set(finished.get() + 1);
+        replay
+    };
+    let cores = available_parallelism().map_or(1, NonZero::get);
+    let gathered = stream::iter(selected.iter().zip(1..)).then(gather).take_until(stop);
+    // One more than there are cores, so that Prometheus is read while all of them are busy.
+    let replays: Vec<Result<Replay>> = gathered.map(evaluate).buffered(cores + 1).collect().await;
+    let mut counted = HashSet::new();
+    let row = |(manifest, replay): (&&Manifest, Result<Replay>)| {
+        let is_counted = replay.is_ok() && counted.insert(manifest.target().map(str::to_owned));
+        Row::new(manifest, replay, is_counted)
+    };
+    Ok(selected.iter().zip(replays).map(row).collect())
+}
+
+fn time_left(began: Instant, finished: usize, all: usize) -> String {
+    if finished == 0 {
+        return String::new();
+    }
+    let minutes = began.elapsed().as_secs_f64() / 60.0 * to_f64(all - finished) / to_f64(finished);
+    format!(", about {} left", duration(minutes))
+}
+
+type Gathered = (Choice, Timeline, Vec<Loads>);
+
+async fn gather(replayer: &Replayer<'_>, workloads: &Workloads<'_>, manifest: &Manifest) -> Result<Gathered> {
     let mut choice = workloads.choose(manifest, &[])?;
     choice.is_one_of_many = true;
     choice.ensure_source(replayer.server)?;
-    let (outcome, timeline) = replayer.replay(&choice).await?;
-    let saving = |search: &Search| {
-        let best = search.suggestions.first()?;
-        let percent = best.score.saving(&search.present);
-        Some(Saving {
-            percent,
-            pod_hours: outcome.present.score.pod_hours * percent / 100.0,
-            settings: best.settings.clone(),
-            command: best.command.clone(),
-        })
-    };
-    let section = replayer
-        .arguments
-        .html
-        .as_ref()
-        .map(|_| report::section(&outcome, &timeline));
-    let trust = outcome.trust.as_ref().filter(|trust| !trust.is_inconclusive());
-    Ok(Replay {
-        conclusion: summary::conclusion(&outcome),
-        matches_record: trust.map(|trust| trust.trusted),
-        scaled_by: choice
-            .changed
-            .as_ref()
-            .map(|_| format!("{} {}", choice.present.kind, choice.present.name)),
-        score: outcome.changed.as_ref().unwrap_or(&outcome.present).score,
-        searched: outcome.search.is_some(),
-        saving: outcome.search.as_ref().and_then(saving),
-        section: section.transpose()?.unwrap_or_default(),
-    })
+    let (timeline, loads) = replayer.gather(&choice).await?;
+    Ok((choice, timeline, loads))
 }
 
-impl Totals {
-    fn add(&mut self, Replay { score, saving, .. }: &Replay, is_new_workload: bool) {
-        self.replayed += 1;
-        if is_new_workload {
-            self.pod_hours += score.pod_hours;
-            self.short_minutes += score.short_minutes;
-            self.flaps += score.flaps;
-            self.saved_pod_hours += saving.as_ref().map_or(0.0, |it| it.pod_hours);
+async fn evaluate(replayer: &Replayer<'_>, gathered: Result<Gathered>) -> Result<Replay> {
+    let (choice, timeline, loads) = gathered?;
+    let suggests = replayer.arguments.suggest;
+    let prices = replayer.arguments.prices;
+    let has_page = replayer.arguments.html.is_some();
+    let replay = move || {
+        let outcome = Outcome::new(&choice, &timeline, &loads, suggests)?;
+        let mut replay = Replay::new(&outcome, prices);
+        if has_page {
+            replay.section = html::section(&outcome, &timeline)?;
         }
-    }
+        Ok(replay)
+    };
+    spawn_blocking(replay).await?
 }

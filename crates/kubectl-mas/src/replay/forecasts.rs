@@ -4,14 +4,11 @@ use std::collections::BTreeMap;
 
 use autoscaler_api::convert::Calendar;
 use autoscaler_core::forecast::{Forecast, Forecaster, Minutes, NoForecast};
-use autoscaler_core::policy::Source;
-use autoscaler_core::{Target, TargetKind};
 use jiff::Timestamp;
 
 use super::grid::Grid;
-use super::need::load_per_replica;
 use super::simulate::reading;
-use super::timeline::{Load, Loads, Sample, Sharing, Timeline};
+use super::timeline::{Loads, Sample, Timeline};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 
@@ -55,37 +52,6 @@ pub(super) fn first_step(forecasts: &Forecasts) -> Option<usize> {
         .values()
         .filter_map(|steps| steps.iter().position(Option::is_some));
     firsts.min()
-}
-
-/// Returns whether a metric's load is a total that does not depend on the replicas, so that a query of it could have a
-/// forecast.
-pub(super) fn is_total_load(metric: &Metric) -> bool {
-    let is_total = |target: Target| target.kind() != TargetKind::Value && target.source() != Source::Memory;
-    metric.policy.target.is_some_and(is_total) && !metric.is_a_queue() && !metric.is_a_schedule()
-}
-
-/// Returns the autoscaler as if each metric that could have a forecast were a query of its total, such as the
-/// workload's total cores. [`loads_as_totals`] returns the loads that go with it.
-pub(super) fn with_queries_of_totals(mut autoscaler: Autoscaler) -> Autoscaler {
-    for (metric, policy) in autoscaler.metrics.iter_mut().zip(&mut autoscaler.policy.metrics) {
-        metric.supports_forecast = is_total_load(metric);
-        let Some(old) = policy.target.filter(|_| metric.supports_forecast) else {
-            continue;
-        };
-        let target = Target::new(&policy.name, TargetKind::AverageValue, load_per_replica(old)).unwrap_or(old);
-        policy.target = Some(old.activation().map_or(target, |above| target.with_activation(above)));
-    }
-    autoscaler
-}
-
-pub(super) fn loads_as_totals(autoscaler: &Autoscaler, loads: &Loads) -> Loads {
-    let mut loads = loads.clone();
-    for metric in autoscaler.metrics.iter().filter(|metric| is_total_load(metric)) {
-        if let Some(Load { sharing, .. }) = loads.get_mut(metric.name()) {
-            *sharing = Sharing::Total;
-        }
-    }
-    loads
 }
 
 /// Converts samples to the points of a forecast's history. An unreliable value becomes +Inf, which never counts as 0.

@@ -3,8 +3,9 @@
 
 mod pods;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use std::collections::BTreeMap;
 
+use anyhow::{Context, Result, anyhow, ensure};
 use autoscaler_core::queue::NAME as QUEUE;
 use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
 use autoscaler_promql::PlannedQuery;
@@ -13,10 +14,10 @@ use serde_json::Value;
 
 use super::Assumptions;
 use super::choose::Choice;
-use super::forecasts::{history_points, is_total_load};
+use super::forecasts::history_points;
 use super::queries::{Hints, Installation, Queries};
 use super::ranges::Ranges;
-use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline};
+use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline, TotalQuery};
 use super::{queue, record};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
@@ -35,6 +36,7 @@ pub(super) struct Gatherer<'a> {
     /// Results by query text, so that each query is sent only once.
     results: Vec<(String, Vec<Sample>)>,
     record: Option<Record>,
+    total_queries: BTreeMap<String, TotalQuery>,
     missing: Vec<String>,
 }
 
@@ -47,6 +49,7 @@ impl<'a> Gatherer<'a> {
             hints,
             results: Vec::new(),
             record: None,
+            total_queries: BTreeMap::new(),
             missing: Vec::new(),
         }
     }
@@ -74,7 +77,9 @@ impl<'a> Gatherer<'a> {
         );
         for autoscaler in choice.all() {
             let mut own = self.loads(autoscaler).await?;
-            if suggests || autoscaler.spec.forecast.is_some() {
+            // There is no earlier history if the data begins within the period.
+            let has_earlier = own.values().any(|load| load.totals[0].number().is_some());
+            if autoscaler.spec.forecast.is_some() || suggests && has_earlier {
                 earlier.installation = self.installation;
                 self.missing.extend(earlier.add_history(autoscaler, &mut own).await);
             }
@@ -82,8 +87,13 @@ impl<'a> Gatherer<'a> {
         }
         let (grid, scraping) = (self.ranges.grid, self.scraping(choice, &loads).await?);
         let first = self.first_with_data(&choice.present, &loads[0], &scraping)?;
+        let counted = first.max(since)..grid.steps;
+        let requests = self.pod_requests(&choice.present).await;
+        let minutes = self.ranges.with_grid(grid.minutes_from(counted.start));
+        let bounds_change = record::bounds_change(minutes, &self.queries(&choice.present).bounds()).await?;
         let Self {
             record,
+            total_queries,
             mut missing,
             ranges,
             ..
@@ -96,7 +106,6 @@ impl<'a> Gatherer<'a> {
         }
         let warned = |warning| format!("Responses with a warning count as no data: {warning}");
         missing.extend(ranges.warnings.iter().map(warned));
-        let counted = first.max(since)..grid.steps;
         let timeline = Timeline {
             grid,
             first,
@@ -105,7 +114,10 @@ impl<'a> Gatherer<'a> {
             scraping,
             ready_after,
             stopped_after: assumed.stopped_after,
-            capacity: assumed.capacity,
+            capacity: assumed.capacity.unwrap_or_else(|| tolerated_percent(&choice.present)),
+            requests,
+            total_queries,
+            bounds_change,
             missing,
         };
         Ok((timeline, loads))
@@ -116,13 +128,14 @@ impl<'a> Gatherer<'a> {
     async fn add_history(&mut self, autoscaler: &Autoscaler, loads: &mut Loads) -> Vec<String> {
         let mut failures = Vec::new();
         let metrics = autoscaler.metrics.iter();
-        for metric in metrics.filter(|it| it.supports_forecast || is_total_load(it)) {
+        for metric in metrics.filter(|it| it.supports_forecast || it.is_total_load()) {
             let week = self.load(autoscaler, metric).await;
             match (week, loads.get_mut(metric.name())) {
                 (Ok(week), Some(load)) => load.earlier = history_points(&week.totals, self.ranges.grid).collect(),
                 (Err(error), _) => failures.push(format!(
-                    "A forecast of metric {} has no history before the replayed period: {error:#}.",
-                    metric.name()
+                    "A forecast of metric {} has no history before the replayed period: {}.",
+                    metric.name(),
+                    format!("{error:#}").trim_end_matches('.')
                 )),
                 (Ok(_), None) => {}
             }
@@ -249,16 +262,17 @@ impl<'a> Gatherer<'a> {
             let totals = self.resource(autoscaler, metric, resource).await?;
             return Ok(self.per_pod_load(metric, totals, RESOLUTION));
         }
-        let (query, is_of_pods) = self.queries(autoscaler).metric_query(metric)?;
+        let (mut query, is_of_pods) = self.queries(autoscaler).metric_query(metric)?;
         let about = format!("metric {}", metric.name());
         let mut totals = self.fetch(&about, &query).await?;
         let spans = metric.query.as_ref().map_or(RESOLUTION, PlannedQuery::spans);
+        if is_of_pods && metric.query.is_some() && is_empty(&totals) && self.switch_to_pod_names(autoscaler).await? {
+            (query, _) = self.queries(autoscaler).metric_query(metric)?;
+            totals = self.fetch(&about, &query).await?;
+        }
+        self.total_queries
+            .insert(metric.name().to_owned(), TotalQuery { query, unit: 1.0 });
         if is_of_pods {
-            if metric.query.is_some() && is_empty(&totals) && self.switch_to_pod_names(autoscaler).await? {
-                totals = self
-                    .fetch(&about, &self.queries(autoscaler).metric_query(metric)?.0)
-                    .await?;
-            }
             return Ok(self.per_pod_load(metric, totals, spans));
         }
         if metric
@@ -334,6 +348,12 @@ impl<'a> Gatherer<'a> {
             installation: self.installation,
         }
     }
+}
+
+/// Returns the load per pod up to which an autoscaler does not scale up, in percent of its target value.
+fn tolerated_percent(autoscaler: &Autoscaler) -> u32 {
+    let tolerance = autoscaler.policy.scale_up.tolerance.nanos() * 100 / Quantity::from_units(1).nanos();
+    u32::try_from(tolerance).unwrap_or_default().saturating_add(100)
 }
 
 fn is_empty(samples: &[Sample]) -> bool {

@@ -10,7 +10,7 @@ const MAX_STEPS: i64 = 2_200_000;
 
 /// The times at which a replay evaluates its queries. If `phase` is zero, they are multiples of the step length, which
 /// the query caches in front of Prometheus require.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Grid {
     /// The first step, in seconds since the Unix epoch.
     pub(super) start: i64,
@@ -70,6 +70,18 @@ impl Grid {
             start: (self.start.div_euclid(60) + 1 - minutes) * 60,
             step: 60,
             steps: usize::try_from(minutes).unwrap_or_default(),
+            phase: SignedDuration::ZERO,
+        }
+    }
+
+    /// Returns the whole minutes of this grid from the step `first` on.
+    pub(super) fn minutes_from(self, first: usize) -> Self {
+        let start = self.second(first).div_euclid(60) + 1;
+        let end = self.second(self.steps).div_euclid(60);
+        Self {
+            start: start * 60,
+            step: 60,
+            steps: usize::try_from(end - start).unwrap_or_default(),
             phase: SignedDuration::ZERO,
         }
     }

@@ -1,5 +1,5 @@
-//! Computes how many replicas the load required at each step. One replica can serve the current target value, times
-//! `--capacity`. Every replay is scored against these numbers.
+//! Computes how many replicas the load required at each step. One replica can serve the current target value plus the
+//! tolerance, or `--capacity`. Every replay is scored against these numbers.
 
 use autoscaler_core::ratio::Ratio;
 use autoscaler_core::{Policy, Quantity, Replicas, Target, TargetKind, WhenMissing};
@@ -13,6 +13,13 @@ pub(super) struct Need {
     pub(super) load: f64,
     /// The load, rounded up to whole replicas.
     pub(super) replicas: u32,
+}
+
+impl Need {
+    /// Returns the replicas at which the load would equal the target value.
+    pub(super) fn at_target(self, timeline: &Timeline) -> f64 {
+        self.load * f64::from(timeline.capacity) / 100.0
+    }
 }
 
 /// Returns the required replicas at each step. A step is `None` if a metric has no reliable value, unless `whenMissing:

@@ -14,7 +14,7 @@ use super::forecasts::{Forecasts, forecasts};
 use super::grid::Grid;
 use super::need::Need;
 use super::score::Score;
-use super::simulate::simulate;
+use super::simulate::Simulation;
 use super::tests::choose;
 use super::tests::manifest;
 use super::timeline::{Load, Loads, Sample, Sharing, Timeline};
@@ -101,14 +101,10 @@ impl Trace {
         };
         let timeline = Timeline {
             grid,
-            first: 0,
             counted: 3 * STEPS_A_DAY..load.len(),
-            record: None,
-            scraping: Vec::new(),
             ready_after: READY_AFTER,
-            stopped_after: SignedDuration::ZERO,
             capacity: 100,
-            missing: Vec::new(),
+            ..Timeline::default()
         };
         Self {
             needs: load.iter().map(need).collect(),
@@ -140,14 +136,14 @@ impl Trace {
                 .unwrap()
                 .present;
             let forecasts = known.get_or_insert_with(|| forecasts(&autoscaler, loads, &self.timeline));
-            let counts = simulate(
-                &autoscaler,
-                (loads, forecasts),
-                &self.timeline,
-                &self.needs,
-                self.load.len(),
-            )
-            .unwrap();
+            let simulation = Simulation {
+                autoscaler: &autoscaler,
+                loads,
+                forecasts,
+                timeline: &self.timeline,
+                needs: &self.needs,
+            };
+            let counts = simulation.run(self.load.len()).unwrap();
             let score = Score::new(
                 &counts,
                 &self.needs,

@@ -1,23 +1,26 @@
 //! The complete result of a replay, as `-o json` prints it after the conclusion.
 
+use std::collections::HashSet;
+
 use anyhow::{Result, ensure};
 use autoscaler_api::convert::Calendar;
-use autoscaler_core::Bounds;
+use autoscaler_core::{Bounds, Quantity};
 use jiff::Timestamp;
-
 use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
+use super::diagnosis::{Diagnosis, find_risk};
 use super::forecasts::{first_step, forecasts};
-use super::holdout::{Data, Search};
+use super::holdout::Search;
 use super::need::{Need, needs};
 use super::score::Score;
-use super::simulate::simulate;
-use super::timeline::{Loads, ReplicaCounts, Timeline};
-use super::trust::Trust;
+use super::simulate::Simulation;
+use super::timeline::{CAP, Loads, ReplicaCounts, Requests, Timeline};
+use super::trial::Data;
+use super::trust::{NOISE, Trust};
 use crate::autoscaler::Autoscaler;
-
+use crate::metric::Metric;
 use crate::setting::Setting;
 use crate::time::clock;
 
@@ -34,6 +37,15 @@ pub(super) struct Outcome {
     pub(super) ready_after_seconds: i64,
     pub(super) stopped_after_seconds: i64,
     pub(super) capacity_percent: u32,
+    /// The requests of one pod.
+    pub(super) requests: Requests,
+    pub(super) diagnosis: Diagnosis,
+    /// The reason why no saving is estimated.
+    pub(super) no_saving: Option<String>,
+    /// Whether a metric is the length of a queue.
+    #[serde(skip)]
+    pub(super) follows_a_queue: bool,
+    pub(super) bounds_change: Option<String>,
     pub(super) trust: Option<Trust>,
     pub(super) recorded: Option<Run>,
     pub(super) present: Run,
@@ -76,15 +88,33 @@ impl Outcome {
         );
 
         let mut missing = timeline.missing.clone();
-        let mut replay = |autoscaler: &Autoscaler, loads| {
-            let forecasts = forecasts(autoscaler, loads, timeline);
-            missing.extend(unused_parts(autoscaler, first_step(&forecasts), timeline));
-            let replica_counts = simulate(autoscaler, (loads, &forecasts), timeline, &needs, timeline.counted.end);
-            replica_counts.map(|replica_counts| Run::new(replica_counts, autoscaler.policy.bounds, timeline, &needs))
+        let mut replay = |autoscaler: &Autoscaler, loads: &Loads| {
+            let forecasts = &forecasts(autoscaler, loads, timeline);
+            missing.extend(unused_parts(autoscaler, first_step(forecasts), timeline));
+            let simulation = Simulation {
+                autoscaler,
+                loads,
+                forecasts,
+                timeline,
+                needs: &needs,
+            };
+            let replica_counts = simulation.run(timeline.counted.end)?;
+            anyhow::Ok(Run::new(replica_counts, autoscaler.policy.bounds, timeline, &needs))
         };
-        let (present, last) = (replay(&choice.present, &loads[0])?, &loads[loads.len() - 1]);
+        let last = &loads[loads.len() - 1];
+        let present = replay(&choice.present, &loads[0])?;
         let changed = choice.changed.as_ref().map(|it| replay(it, last)).transpose()?;
-        missing.dedup();
+        let mut trust = None;
+        if timeline.record.is_some() {
+            let lower = replay(&choice.present, &scaled(&loads[0], 100 - NOISE))?;
+            let higher = replay(&choice.present, &scaled(&loads[0], 100 + NOISE))?;
+            let replays = [&present, &lower, &higher].map(|run| &run.replica_counts);
+            trust = Trust::new(replays, timeline, policy.interval);
+        }
+        let mut seen = HashSet::new();
+        missing.retain(|message| seen.insert(message.clone()));
+
+        // A search competes with the autoscaler that scales now, but the diagnosis is about the one that was named.
         let data = Data {
             choice,
             loads: last,
@@ -92,15 +122,22 @@ impl Outcome {
             needs: &needs,
             present: &present.replica_counts,
         };
-        let search = match suggests.then(|| data.search_and_validate()).transpose() {
-            // One of many autoscalers may be too new for a search. Its replay is still worth showing.
-            Err(error) if choice.is_one_of_many => {
-                missing.push(format!("{error:#}."));
-                None
-            }
-            search => search?,
+        let own = Data {
+            present: &changed.as_ref().unwrap_or(&present).replica_counts,
+            ..data
         };
-        let trust = Trust::new(&present.replica_counts, timeline, policy.interval);
+        let risk = find_risk(own);
+        let no_saving = choice.why_no_saving();
+        let mut search = None;
+        if suggests && no_saving.is_none() {
+            match Search::new(data, risk.as_ref().is_some_and(|risk| risk.problem.is_lateness())) {
+                Ok(found) => search = Some(found),
+                // One of many autoscalers may be too new for a search. Its replay is still worth showing.
+                Err(error) if choice.is_one_of_many => missing.push(format!("{error:#}.")),
+                Err(error) => return Err(error),
+            }
+        }
+        let diagnosis = Diagnosis::complete(risk, own, search.as_ref())?;
         let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {
             present_autoscaler: Identity::new(&choice.present),
@@ -111,6 +148,11 @@ impl Outcome {
             ready_after_seconds: timeline.ready_after.as_secs(),
             stopped_after_seconds: timeline.stopped_after.as_secs(),
             capacity_percent: timeline.capacity,
+            requests: timeline.requests,
+            diagnosis,
+            no_saving,
+            follows_a_queue: choice.base().metrics.iter().any(Metric::is_a_queue),
+            bounds_change: timeline.bounds_change.clone(),
             trust,
             recorded: record.map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &needs)),
             settings: choice.settings.clone(),
@@ -122,10 +164,20 @@ impl Outcome {
             needs,
         };
         let real = outcome.recorded.as_ref().unwrap_or(&outcome.present);
-        outcome.cannot_know = caveats::list(choice, &real.score, suggests);
-
+        outcome.cannot_know = caveats::list(choice, &real.score, outcome.diagnosis.suggestion.is_some() || suggests);
         Ok(outcome)
     }
+}
+
+/// Returns the loads, scaled to a percentage.
+fn scaled(loads: &Loads, percent: i128) -> Loads {
+    let mut loads = loads.clone();
+    for (_, load) in loads.iter_mut().filter(|(name, _)| *name != CAP) {
+        for total in &mut load.totals {
+            *total = total.map(|total| Some(Quantity::from_nanos(total.nanos() / 100 * percent)));
+        }
+    }
+    loads
 }
 
 /// Returns a message for each schedule that is invalid, and for a forecast that begins late or never.

@@ -50,11 +50,8 @@ pub(super) fn body<'a>(
             },
             Block::Heading(text) => element("h2", text),
             Block::Text(text) => element("p", text),
-            Block::Table(rows) => format!(
-                "<table>\n{}</table>\n",
-                rows.iter().enumerate().map(row).collect::<String>()
-            ),
-            Block::Command(text) => element("pre", text),
+            Block::Table(rows) => table(rows),
+            Block::Command(text) | Block::Yaml(text) => element("pre", text),
             Block::List(items) => format!(
                 "<ul>\n{}</ul>\n",
                 items.iter().map(|item| element("li", item)).collect::<String>()
@@ -62,6 +59,12 @@ pub(super) fn body<'a>(
         })
     };
     blocks.into_iter().map(html).collect()
+}
+
+/// Renders a table whose first row and first column are headings.
+pub(super) fn table(rows: &[Vec<String>]) -> String {
+    let rows: String = rows.iter().enumerate().map(row).collect();
+    format!("<div class=scrolls><table>\n{rows}</table></div>\n")
 }
 
 fn row((line, cells): (usize, &Vec<String>)) -> String {

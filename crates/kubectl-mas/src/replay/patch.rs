@@ -1,32 +1,109 @@
-//! Builds the `kubectl patch` command that applies a suggestion to the user's own object.
+//! Writes a suggestion as a `kubectl patch` command and as YAML, for the user's own object.
 
 use autoscaler_api::KIND;
-use json_patch::Patch;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::autoscaler::Autoscaler;
 use crate::convert::{HPA, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::Setting;
-use crate::text::quoted;
+use crate::text::{quoted, yaml};
 
-/// Returns the command, and whether it patches the original object. If that object has no field for one of the
-/// settings, the command applies `patch` to the `MetricAutoscaler` that `convert` creates.
-pub(super) fn command(named: &Autoscaler, settings: &[Setting], patch: &Patch) -> (String, bool) {
+const TRIGGERS_COMMENT: &str = "# Change only these fields of the triggers, and keep the others.\n";
+
+pub(super) struct Edit {
+    pub(super) command: String,
+    pub(super) yaml: String,
+    /// Whether the user's object has a field for each setting. If not, the command patches the `MetricAutoscaler` that
+    /// `convert` creates, and the YAML is that whole object.
+    pub(super) patches_original: bool,
+}
+
+/// Returns the edit that applies `settings`. `result` is the autoscaler with these settings, as a `MetricAutoscaler`.
+pub(super) fn edit(named: &Autoscaler, settings: &[Setting], result: &Value) -> Edit {
     let own = match named.kind.as_str() {
         // Name the version, because kubectl would otherwise use the one that the server prefers.
-        HPA => of_hpa(named, settings).map(|patch| ("hpa.v2.autoscaling", patch)),
-        SCALED_OBJECT => of_scaled_object(named, settings).map(|patch| ("scaledobject", patch)),
+        HPA => of_hpa(named, settings).map(|objects| ("hpa.v2.autoscaling", objects)),
+        SCALED_OBJECT => of_scaled_object(named, settings).map(|objects| ("scaledobject", objects)),
         _ => None,
     };
     let patches_original = own.is_some() || named.kind == KIND;
-    let (resource, patch) = own.unwrap_or(("mas", patch.clone()));
-    let [namespace, name, patch] = [&named.namespace, &named.name, &json!(patch).to_string()].map(|word| quoted(word));
-    let command = format!("kubectl patch {resource} {name} -n {namespace} --type=json -p {patch}");
-    (command, patches_original)
+    let (resource, [old, new]) = own.unwrap_or_else(|| ("mas", [named.object.clone(), result.clone()]));
+    let patch = json!(json_patch::diff(&old, &new)).to_string();
+    let [namespace, name, patch] = [&named.namespace, &named.name, &patch].map(|word| quoted(word));
+    Edit {
+        command: format!("kubectl patch {resource} {name} -n {namespace} --type=json -p {patch}"),
+        yaml: if patches_original {
+            fragment(named, &old, &new)
+        } else {
+            yaml(result)
+        },
+        patches_original,
+    }
 }
 
-fn of_hpa(named: &Autoscaler, settings: &[Setting]) -> Option<Patch> {
+/// Returns the changed fields as a merge patch, which kustomize also accepts. Triggers are the exception, because their
+/// other fields may hold credentials.
+fn fragment(named: &Autoscaler, old: &Value, new: &Value) -> String {
+    let mut spec = difference(&old["spec"], &new["spec"]);
+    let mut version = named.original["apiVersion"].clone();
+    let mut comment = "";
+    if named.kind == HPA && (spec["metrics"].is_array() || spec["behavior"].is_object()) {
+        version = "autoscaling/v2".into();
+        spec.get_mut("metrics")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .flatten()
+            .for_each(add_types);
+    }
+    if let Some(Value::Array(triggers)) = spec.get_mut("triggers") {
+        comment = TRIGGERS_COMMENT;
+        for (index, trigger) in triggers.iter_mut().enumerate() {
+            let changed = difference(&old["spec"]["triggers"][index], trigger);
+            *trigger = json!({"type": trigger["type"]});
+            json_patch::merge(trigger, &changed);
+        }
+    }
+    let metadata = json!({"name": named.name, "namespace": named.namespace});
+    comment.to_owned() + &yaml(&json!({"apiVersion": version, "kind": named.kind, "metadata": metadata, "spec": spec}))
+}
+
+/// Returns the JSON merge patch from `old` to `new`.
+fn difference(old: &Value, new: &Value) -> Value {
+    let (Value::Object(old), Value::Object(new)) = (old, new) else {
+        return new.clone();
+    };
+    let mut changed = Map::new();
+    for name in new.keys().chain(old.keys()) {
+        let [before, after] = [old, new].map(|fields| fields.get(name).unwrap_or(&Value::Null));
+        if before != after {
+            changed.insert(name.clone(), difference(before, after));
+        }
+    }
+    changed.into()
+}
+
+/// Adds the fields `type`, which an HPA's metric requires and ours may omit.
+fn add_types(metric: &mut Value) {
+    for kind in ["Resource", "ContainerResource", "Pods", "Object", "External"] {
+        let source = kind[..1].to_ascii_lowercase() + &kind[1..];
+        let Some(target) = metric.get_mut(&source).map(|source| &mut source["target"]) else {
+            continue;
+        };
+        let kinds = [
+            ("averageUtilization", "Utilization"),
+            ("averageValue", "AverageValue"),
+            ("value", "Value"),
+        ];
+        if let Some((_, kind)) = kinds.into_iter().find(|(field, _)| !target[field].is_null()) {
+            target["type"] = kind.into();
+        }
+        metric["type"] = kind.into();
+    }
+}
+
+/// Returns the HPA before and after the settings.
+fn of_hpa(named: &Autoscaler, settings: &[Setting]) -> Option<[Value; 2]> {
     let mut stored = named.object.clone();
     if named.spec.metrics.is_empty() {
         // The API server has filled in the default metric.
@@ -41,10 +118,11 @@ fn of_hpa(named: &Autoscaler, settings: &[Setting]) -> Option<Patch> {
             _ => return None,
         }
     }
-    Some(json_patch::diff(&stored, &patched))
+    Some([stored, patched])
 }
 
-fn of_scaled_object(named: &Autoscaler, settings: &[Setting]) -> Option<Patch> {
+/// Returns the `ScaledObject` before and after the settings.
+fn of_scaled_object(named: &Autoscaler, settings: &[Setting]) -> Option<[Value; 2]> {
     let mut patched = Value::clone(&named.original);
     for setting in settings {
         let steps: Vec<&str> = setting.steps().collect();
@@ -71,5 +149,5 @@ fn of_scaled_object(named: &Autoscaler, settings: &[Setting]) -> Option<Patch> {
         };
         moved.apply(&mut patched).ok()?;
     }
-    Some(json_patch::diff(&named.original, &patched))
+    Some([Value::clone(&named.original), patched])
 }

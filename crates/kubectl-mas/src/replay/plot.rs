@@ -196,7 +196,12 @@ fn fill(
 /// Returns the lines in drawing order. The recorded line is wider, so it stays visible under the replays.
 fn lines(outcome: &Outcome, has_room: bool) -> Vec<Line<'_>> {
     let (wide, thin) = if has_room { (9, 3) } else { (5, 2) };
-    let best = outcome.search.as_ref().and_then(|search| search.suggestions.first());
+    // Other settings would have changed a metric that depends on the replicas, so their replay means little.
+    let best = outcome
+        .diagnosis
+        .suggestion
+        .as_ref()
+        .filter(|_| outcome.no_saving.is_none());
     let lines = [
         outcome
             .recorded
@@ -206,7 +211,7 @@ fn lines(outcome: &Outcome, has_room: bool) -> Vec<Line<'_>> {
             .changed
             .as_ref()
             .map(|run| ("replay: changed", CHANGED, thin, &run.replica_counts)),
-        best.map(|best| ("replay: suggestion 1", SUGGESTED, thin, &best.replica_counts)),
+        best.map(|best| ("replay: suggested", SUGGESTED, thin, &best.replica_counts)),
         Some(("replay: present", PRESENT, thin, &outcome.present.replica_counts)),
     ];
     lines.into_iter().flatten().collect()

@@ -44,6 +44,9 @@ const RANDOM: &str = "[bcdfghjklmnpqrstvwxz2456789]";
 /// The longest name of a Deployment whose pods' names are never shortened.
 const LONGEST_WHOLE_NAME: usize = 46;
 
+/// The range of the rate in a suggested query of the total CPU usage.
+pub(super) const TOTAL_CPU_RANGE: SignedDuration = SignedDuration::from_mins(2);
+
 const OPERATOR_METRIC: &str = "metric_autoscaler_current_replicas";
 
 /// Flags for information that the plugin cannot discover by itself.
@@ -152,8 +155,7 @@ impl Queries<'_> {
 
     /// Returns the queries that may find the recorded replica counts, the most accurate first.
     pub(super) fn replica_counts(self, ours: &str) -> Vec<ReplicaQuery> {
-        let Autoscaler { kind, name, spec, .. } = self.autoscaler;
-        let target = &spec.scale_target_ref;
+        let target = &self.autoscaler.spec.scale_target_ref;
         let query = |name, label: &str, value: &str, ready: &[&str]| {
             let of = |metric: &str| self.selector(metric, &[equal(label, value)]);
             ReplicaQuery {
@@ -167,12 +169,7 @@ impl Queries<'_> {
         };
         let known = REPLICA_METRICS.into_iter().filter(|(kind, ..)| *kind == target.kind);
         let of_target = known.map(|(kind, name, ready)| query(name, &kind.to_ascii_lowercase(), &target.name, ready));
-        let hpa = match kind.as_str() {
-            HPA => Some(name.clone()),
-            SCALED_OBJECT => Some(format!("keda-hpa-{name}")),
-            _ => None,
-        };
-        let of_hpa = hpa.map(|hpa| {
+        let of_hpa = self.hpa_name().map(|hpa| {
             query(
                 "kube_horizontalpodautoscaler_status_current_replicas",
                 "horizontalpodautoscaler",
@@ -182,6 +179,42 @@ impl Queries<'_> {
         });
         let of_ours = query(OPERATOR_METRIC, "name", ours, &[]);
         of_target.chain(of_hpa).chain([of_ours]).collect()
+    }
+
+    /// Returns the name and the selector of each recorded bound. Only an HPA has them.
+    pub(super) fn bounds(self) -> Vec<(&'static str, String)> {
+        let Some(hpa) = self.hpa_name() else { return Vec::new() };
+        let matchers = [equal("horizontalpodautoscaler", &hpa)];
+        vec![
+            (
+                "minReplicas",
+                self.selector("kube_horizontalpodautoscaler_spec_min_replicas", &matchers),
+            ),
+            (
+                "maxReplicas",
+                self.selector("kube_horizontalpodautoscaler_spec_max_replicas", &matchers),
+            ),
+        ]
+    }
+
+    fn hpa_name(self) -> Option<String> {
+        let Autoscaler { kind, name, .. } = self.autoscaler;
+        match kind.as_str() {
+            HPA => Some(name.clone()),
+            SCALED_OBJECT => Some(format!("keda-hpa-{name}")),
+            _ => None,
+        }
+    }
+
+    /// Returns a query of the total CPU usage of the Ready pods that is simple enough for a manifest.
+    pub(super) fn total_cpu(self, container: Option<&str>) -> String {
+        let target = &self.autoscaler.spec.scale_target_ref;
+        let pods = format!("pod=~{}", json!(pod_names(&target.kind, &target.name)));
+        let used = self.selector(CPU, &[pods, containers(container)]);
+        let ready = self.selector("kube_pod_status_ready", &[equal("condition", "true")]);
+        let range = self.installation.cpu_range.unwrap_or(TOTAL_CPU_RANGE).as_secs();
+        // Prometheus may scrape the same cAdvisor twice.
+        format!("sum(max by (pod, container, id) (rate({used}[{range}s])) unless on (pod) {ready} == 0)")
     }
 
     /// Returns a query with one series for each pod that the target owned, directly or through a `ReplicaSet`.
@@ -259,23 +292,18 @@ impl Queries<'_> {
                 "sum(max by (pod, container, id) (rate({series}[{range}s])) and on (pod) {pods})"
             ));
         }
-        // Use only each container's newest series, because the series of a crashed container overlaps with that of its
-        // replacement for minutes.
-        let newest = format!(
-            "timestamp({series}) == on (pod, container) group_left max by (pod, container) (timestamp({series}))"
-        );
-        let (used, pods) = if is_cpu {
+        let (recent, any, pods) = if is_cpu {
             // Skip pods that are not Ready, because CPU used during startup is not load (R10).
             let ready = self.pod_selector("kube_pod_status_ready", &[equal("condition", "true")]);
-            (
-                format!("irate({series}[5m])"),
-                format!("({} unless on (pod) ({ready} == 0))", self.pods()),
-            )
+            let pods = format!("({} unless on (pod) ({ready} == 0))", self.pods());
+            (format!("irate({series}[90s])"), format!("irate({series}[5m])"), pods)
         } else {
-            (series, self.pods())
+            (format!("last_over_time({series}[1m])"), series, self.pods())
         };
+        // Prefer series with recent samples, because that of a crashed container overlaps with that of its replacement
+        // for minutes. Comparing their `timestamp()` would cost 19 times as much in Prometheus 2.42.
         Ok(format!(
-            "sum(max by (pod, container) ({used} and ({newest})) and on (pod) {pods})"
+            "sum((max by (pod, container) ({recent}) or max by (pod, container) ({any})) and on (pod) {pods})"
         ))
     }
 

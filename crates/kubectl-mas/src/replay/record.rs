@@ -8,6 +8,7 @@ use super::grid::Grid;
 use super::queries::ReplicaQuery;
 use super::ranges::Ranges;
 use super::timeline::{Record, ReplicaCount, ReplicaCounts, Sample, changes};
+use crate::time::clock;
 
 /// The pod startup time to assume if none is recorded. If pods were Ready at once, every replay would look too good.
 const READY_AFTER: SignedDuration = SignedDuration::from_secs(30);
@@ -67,6 +68,29 @@ pub(super) async fn read(
         looked_for.join(", and no ")
     ));
     Ok((None, given.unwrap_or_else(|| assumed(missing))))
+}
+
+/// Describes the last change of an HPA's bounds. `selectors` has the name and the series of each bound.
+pub(super) async fn bounds_change(mut ranges: Ranges<'_>, selectors: &[(&str, String)]) -> Result<Option<String>> {
+    let mut latest = None;
+    for (name, selector) in selectors {
+        let counts = counts(&mut ranges, name, selector).await?.unwrap_or_default();
+        let known = counts
+            .iter()
+            .enumerate()
+            .filter_map(|(step, count)| Some((step, (*count)?)));
+        for ((_, old), (step, new)) in known.clone().zip(known.skip(1)) {
+            if old != new {
+                latest = latest.max(Some((step, name, old, new)));
+            }
+        }
+    }
+    Ok(latest.map(|(step, name, old, new)| {
+        format!(
+            "{name} changed from {old} to {new} at {} UTC",
+            clock(ranges.grid.time(step))
+        )
+    }))
 }
 
 fn assumed(missing: &mut Vec<String>) -> SignedDuration {

@@ -91,6 +91,11 @@ impl Score {
         score
     }
 
+    /// Returns whether the data lacks more than a few hours of a week.
+    pub(super) fn is_under_a_week(&self) -> bool {
+        self.minutes - self.minutes_without_data < 6.75 * 24.0 * 60.0
+    }
+
     /// Returns how many pod-hours this score saves compared with `other`, in percent of the pod-hours of `other`.
     pub(super) fn saving(&self, other: &Self) -> f64 {
         100.0 * (other.pod_hours - self.pod_hours) / other.pod_hours.max(f64::MIN_POSITIVE)

@@ -13,6 +13,7 @@ use jiff::Timestamp;
 
 use super::forecasts::Forecasts;
 use super::need::Need;
+use super::skip::Skipper;
 use super::timeline::{CAP, Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
 use crate::autoscaler::Autoscaler;
 
@@ -20,69 +21,103 @@ use crate::autoscaler::Autoscaler;
 /// pod.
 const MAX_REPLICAS: u32 = 10_000;
 
-/// Simulates the replica counts up to step `end`. Before the scored period, it copies the recorded counts, so that
-/// every replay starts from the workload's real replica count.
-pub(super) fn simulate(
-    autoscaler: &Autoscaler,
-    (loads, forecasts): (&Loads, &Forecasts),
-    timeline: &Timeline,
-    needs: &[Option<Need>],
-    end: usize,
-) -> Result<ReplicaCounts> {
-    let (mut replica_counts, grid) = (vec![None; end], timeline.grid);
-    let policy = &autoscaler.policy;
-    // Start at one replica or more unless `minReplicas` is 0, because a zero set by another writer pauses scaling
-    // (R12).
-    let lowest = policy.bounds.lowest().min(Replicas::new(1));
-    let recorded = |step| {
-        timeline
-            .recorded(step)
-            .map(|size| Replicas::new(size.replicas).max(lowest))
-    };
-    let needed = needs[timeline.first..]
-        .iter()
-        .flatten()
-        .next()
-        .map_or(0, |need| need.replicas);
-    let first = recorded(timeline.first).or(recorded(timeline.counted.start));
-    let mut world = World::new(autoscaler, loads, timeline);
-    world.resize(
-        first.unwrap_or(policy.bounds.clamp(Replicas::new(needed))),
-        Timestamp::UNIX_EPOCH,
-    )?;
-    let (mut history, every) = (History::default(), grid.steps_in(policy.interval.duration()));
-    for (step, size) in replica_counts.iter_mut().enumerate().skip(timeline.first) {
-        let (now, from) = (grid.time(step), world.observation.replicas);
-        let mut to = from;
-        // The operator also decides when a schedule starts or ends.
-        let has_schedule_changed = world.details.scheduled.changes_at().is_some_and(|at| at <= now);
-        if has_schedule_changed || (step - timeline.first).is_multiple_of(every) {
-            world.observe(step, now);
-            let mut inputs = Inputs::new(policy, &world.observation, &history, now);
-            inputs.schedules = Some(&world.schedules);
-            inputs.cap_reading = world.cap_reading.as_ref();
-            let decision = inputs.decide(&mut world.details, |metric, _| forecasts.get(&metric.name)?[step]);
-            (to, history) = (decision.desired, decision.history);
-        }
-        let to = recorded(step).filter(|_| step < timeline.counted.start).unwrap_or(to);
-        if to != from {
-            world.resize(to, now)?;
-            history.record_change(
-                Change {
-                    from,
-                    to,
-                    at: now,
-                    cause: ChangeCause::Ours,
-                },
-                policy,
-            );
-        }
-        *size = Some(ReplicaCount {
-            replicas: to.get(),
-            ready: world.start_pods(now).get(),
-        });
+/// An autoscaler, and the data that it runs on.
+#[derive(Clone, Copy)]
+pub(super) struct Simulation<'a> {
+    pub(super) autoscaler: &'a Autoscaler,
+    pub(super) loads: &'a Loads,
+    pub(super) forecasts: &'a Forecasts,
+    pub(super) timeline: &'a Timeline,
+    pub(super) needs: &'a [Option<Need>],
+}
+
+impl Simulation<'_> {
+    /// Simulates the replica counts up to step `end`. Before the scored period, it copies the recorded counts, so that
+    /// every replay starts from the workload's real replica count.
+    pub(super) fn run(self, end: usize) -> Result<ReplicaCounts> {
+        self.run_with(end, None)
     }
-    Ok(replica_counts)
+
+    /// Returns nearly the same as [`Self::run`], in a fraction of the time.
+    pub(super) fn estimate(self, end: usize) -> Result<ReplicaCounts> {
+        self.run_with(
+            end,
+            Skipper::new(self.autoscaler, self.loads, self.forecasts, self.timeline.grid),
+        )
+    }
+
+    fn run_with(self, end: usize, mut skipper: Option<Skipper>) -> Result<ReplicaCounts> {
+        let Self {
+            timeline, forecasts, ..
+        } = self;
+        let policy = &self.autoscaler.policy;
+        let mut world = World::new(self.autoscaler, self.loads, timeline);
+        world.resize(self.first_count(), Timestamp::UNIX_EPOCH)?;
+        let mut replica_counts = vec![None; end];
+        let mut history = History::default();
+        let every = timeline.grid.steps_in(policy.interval.duration());
+        let mut step = timeline.first;
+        while step < end {
+            let now = timeline.grid.time(step);
+            let from = world.observation.replicas;
+            let mut to = from;
+            // The operator also decides when a schedule starts or ends.
+            let has_schedule_changed = world.details.scheduled.changes_at().is_some_and(|at| at <= now);
+            if has_schedule_changed || (step - timeline.first).is_multiple_of(every) {
+                world.observe(step, now);
+                let mut inputs = Inputs::new(policy, &world.observation, &history, now);
+                inputs.schedules = Some(&world.schedules);
+                inputs.cap_reading = world.cap_reading.as_ref();
+                let decision = inputs.decide(&mut world.details, |metric, _| forecasts.get(&metric.name)?[step]);
+                (to, history) = (decision.desired, decision.history);
+            }
+            if step < timeline.counted.start {
+                to = self.recorded(step).unwrap_or(to);
+            }
+            if to != from {
+                world.resize(to, now)?;
+                let cause = ChangeCause::Ours;
+                history.record_change(
+                    Change {
+                        from,
+                        to,
+                        at: now,
+                        cause,
+                    },
+                    policy,
+                );
+            }
+            let count = ReplicaCount {
+                replicas: to.get(),
+                ready: world.start_pods(now).get(),
+            };
+            let next = match &mut skipper {
+                Some(skipper) if step >= timeline.counted.start => skipper.next(step, count, to != from).min(end),
+                Some(_) | None => step + 1,
+            };
+            replica_counts[step..next].fill(Some(count));
+            step = next;
+        }
+        Ok(replica_counts)
+    }
+
+    /// Returns the recorded count at a step. It is at least 1 unless `minReplicas` is 0, because a zero set by another
+    /// writer pauses scaling (R12).
+    fn recorded(self, step: usize) -> Option<Replicas> {
+        let lowest = self.autoscaler.policy.bounds.lowest().min(Replicas::new(1));
+        Some(Replicas::new(self.timeline.recorded(step)?.replicas).max(lowest))
+    }
+
+    fn first_count(self) -> Replicas {
+        let Timeline { first, counted, .. } = self.timeline;
+        let needed = self.needs[*first..]
+            .iter()
+            .flatten()
+            .next()
+            .map_or(0, |need| need.replicas);
+        let recorded = self.recorded(*first).or(self.recorded(counted.start));
+        recorded.unwrap_or(self.autoscaler.policy.bounds.clamp(Replicas::new(needed)))
+    }
 }
 
 /// The simulated inputs of a decision. They are updated in place for speed, because replaying a month takes 170,000

@@ -1,26 +1,26 @@
-//! Searches for cheaper settings that stay within the limits for overload and flapping, and defines what is worth
-//! suggesting. The search sees only the first two thirds of the data.
+//! Searches for cheaper settings that stay within the limits for overload and flapping, and for settings with less
+//! overload. Also defines what is worth suggesting. The search sees only the first two thirds of the data.
 
 mod knobs;
 
 use std::collections::HashMap;
 
-pub(super) use self::knobs::Knobs;
 use self::knobs::Position;
-use super::progress::progress;
+pub(super) use self::knobs::{Knobs, WINDOW, minimums, scaled_targets};
 use super::score::Score;
-
 use crate::setting::Setting;
 
 /// The smallest saving that is worth a patch, in percent of the pod-hours.
 pub(super) const SMALLEST_SAVING: f64 = 1.0;
 /// The saving, in percent of the pod-hours, from which a little more overload is accepted.
-const LARGE_SAVING: f64 = 10.0;
+pub(super) const LARGE_SAVING: f64 = 10.0;
 /// The overload that a large saving may add: this fraction of the time, and of the pod-minutes.
 const EXTRA_OVERLOAD: f64 = 0.005;
 /// A suggestion may have this many times today's flaps, or `FLAPS_A_DAY` if that is more.
 const FLAP_FACTOR: f64 = 1.5;
 const FLAPS_A_DAY: f64 = 3.0;
+/// The flaps above that limit that the final check allows, because so few can be chance.
+const CHANCE_FLAPS: u32 = 2;
 
 /// The goals of the search. Each gives at most one candidate, because among many candidates one would pass the check on
 /// the last third of the data by chance. The goals are stricter than that check, because settings that only just pass
@@ -43,6 +43,13 @@ const GOALS: [Goal; 3] = [
     },
 ];
 
+/// The goal for an overloaded autoscaler. It may cost more.
+const LESS_OVERLOAD: Goal = Goal {
+    overload: 0.3,
+    extra: 0.0,
+    keeps_targets: false,
+};
+
 /// The number of times that the search goes through all the spec fields that it may change.
 const ROUNDS: usize = 2;
 
@@ -53,31 +60,59 @@ pub(super) fn is_worth_suggesting(score: &Score, current: &Score) -> bool {
         extra: EXTRA_OVERLOAD,
         keeps_targets: false,
     };
-    score.saving(current) >= SMALLEST_SAVING && goal.is_met(score, current, FLAP_FACTOR)
+    score.saving(current) >= SMALLEST_SAVING && goal.passes_final_check(score, current)
 }
 
-/// Returns up to three distinct candidates, and the number of settings tried. `replay` returns `None` for invalid
-/// settings.
+/// Returns whether settings with this score remove at least half of the overload.
+pub(super) fn is_less_overloaded(score: &Score, current: &Score) -> bool {
+    let goal = Goal {
+        overload: 0.5,
+        ..LESS_OVERLOAD
+    };
+    score.short_minutes < current.short_minutes && goal.passes_final_check(score, current)
+}
+
+/// The candidates of one search.
+pub(super) struct Found {
+    /// Up to three distinct settings that cost less.
+    pub(super) cheaper: Vec<Vec<Setting>>,
+    pub(super) less_overload: Option<Vec<Setting>>,
+    /// The number of settings that were tried.
+    pub(super) tried: usize,
+}
+
+/// Runs the search. `replay` returns `None` for invalid settings.
 pub(super) fn search(
     knobs: Knobs,
     current: Score,
+    is_overloaded: bool,
     replay: impl Fn(&[Setting]) -> Option<Score>,
-) -> (Vec<Vec<Setting>>, usize) {
+) -> Found {
     let mut search = Descent {
         knobs,
         current,
         replay,
         tried: HashMap::new(),
     };
-    let bar = progress("trying settings", GOALS.len() * ROUNDS * search.knobs.count());
-    let mut found = Vec::new();
+    let mut cheaper = Vec::new();
     for goal in GOALS {
-        let best = search
-            .descend(goal, || bar.inc(1))
-            .map(|best| search.knobs.settings(&best));
-        found.extend(best.filter(|settings| !found.contains(settings)));
+        if let Some((settings, cost)) = search.descend(goal)
+            && cost <= current.pod_hours * (1.0 - SMALLEST_SAVING / 100.0)
+            && !cheaper.contains(&settings)
+        {
+            cheaper.push(settings);
+        }
     }
-    (found, search.tried.len())
+    let less_overload = if is_overloaded {
+        search.descend(LESS_OVERLOAD)
+    } else {
+        None
+    };
+    Found {
+        cheaper,
+        less_overload: less_overload.map(|(settings, _)| settings),
+        tried: search.tried.len(),
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -92,6 +127,11 @@ struct Goal {
 }
 
 impl Goal {
+    fn passes_final_check(self, score: &Score, current: &Score) -> bool {
+        let flaps = score.flaps.saturating_sub(CHANCE_FLAPS);
+        self.is_met(&Score { flaps, ..*score }, current, FLAP_FACTOR)
+    }
+
     fn is_met(self, score: &Score, current: &Score, flap_factor: f64) -> bool {
         let extra = if score.saving(current) >= LARGE_SAVING {
             self.extra
@@ -114,8 +154,8 @@ struct Descent<F> {
 
 impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
     /// Optimizes one spec field at a time (coordinate descent). For each value that it tries, it also finds the best
-    /// target values.
-    fn descend(&mut self, goal: Goal, tick: impl Fn()) -> Option<Position> {
+    /// target values. Returns the best settings and their cost.
+    fn descend(&mut self, goal: Goal) -> Option<(Vec<Setting>, f64)> {
         let start = self.knobs.start();
         let mut best = self.with_best_target(start.clone(), goal);
         for knob in (0..self.knobs.count()).cycle().take(ROUNDS * self.knobs.count()) {
@@ -130,10 +170,8 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
                     best = found;
                 }
             }
-            tick();
         }
-        best.filter(|(_, cost)| *cost <= self.current.pod_hours * (1.0 - SMALLEST_SAVING / 100.0))
-            .map(|(position, _)| position)
+        best.map(|(position, cost)| (self.knobs.settings(&position), cost))
     }
 
     /// Returns `position` with the highest target values that meet the goal, and its cost. Assumes that higher target

@@ -20,11 +20,13 @@ pub(super) fn text(blocks: &[Block]) -> String {
         Block::Heading(heading) => format!("\n{heading}:\n"),
         Block::Text(text) => format!("\n{}", wrapped(text, "", "")),
         Block::Table(rows) => {
-            let mut rows = rows.clone();
+            let cells = |row: &Vec<String>| row.iter().map(|cell| one_line(cell)).collect();
+            let mut rows: Vec<Vec<String>> = rows.iter().map(cells).collect();
             rows[0].iter_mut().for_each(|title| title.make_ascii_uppercase());
             format!("\n{}", columns(&rows))
         }
         Block::Command(command) => format!("   {}\n", command.replace(char::is_control, " ")),
+        Block::Yaml(yaml) => format!("\n{}", yaml.replace(|c: char| c.is_control() && c != '\n', " ")),
         Block::List(items) => items.iter().map(|item| wrapped(item, "- ", "  ")).collect(),
     };
     blocks.iter().map(lines).collect()

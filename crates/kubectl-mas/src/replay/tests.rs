@@ -1,6 +1,7 @@
 //! Tests the replay on fixed data, from the simulation to the summary. `tests/apiserver/plugin` tests it against a real
 //! Prometheus.
 
+mod diagnoses;
 mod planning;
 
 use autoscaler_core::Quantity;
@@ -9,6 +10,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::choose::{Choice, Workloads, only};
+use super::conclusion::conclusion;
 use super::grid::Grid;
 use super::outcome::Outcome;
 use super::timeline::{Load, Loads, Record, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
@@ -61,14 +63,10 @@ impl Case {
                 steps: totals.len(),
                 phase: SignedDuration::ZERO,
             },
-            first: 0,
             counted: 0..totals.len(),
-            record: None,
-            scraping: Vec::new(),
             ready_after: SignedDuration::from_secs(30),
-            stopped_after: SignedDuration::ZERO,
             capacity: 100,
-            missing: Vec::new(),
+            ..Timeline::default()
         };
         let choice = choose(&[manifest("MetricAutoscaler", "web", more)], None, &settings).unwrap();
         Self {
@@ -82,6 +80,16 @@ impl Case {
                 is_checked: true,
             },
         }
+    }
+
+    /// Changes each sample by up to this many percent, at random.
+    fn with_noise(mut self, percent: u32, mut seed: u32) -> Self {
+        for total in &mut self.load.totals {
+            seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            let thousandths = i128::from(1_000 - 10 * percent + (seed >> 16) % (20 * percent + 1));
+            *total = total.map(|total| Some(Quantity::from_nanos(total.nanos() * thousandths / 1_000)));
+        }
+        self
     }
 
     fn recorded(mut self, replica_counts: ReplicaCounts) -> Self {
@@ -166,7 +174,7 @@ fn replay_keeps_the_replica_count_during_a_data_gap() {
     assert_eq!(case.changes(), []);
     let outcome = case.outcome(false);
     assert_eq!(json!(outcome.present.score.minutes_without_data), json!(30.0));
-    insta::assert_snapshot!(summary::conclusion(&outcome));
+    insta::assert_snapshot!(conclusion(&outcome));
 }
 
 #[test]
@@ -267,7 +275,7 @@ fn conclusion_reports_that_no_better_settings_were_found() {
     let outcome = Case::new(&json!({}), &[], &[(90, 40)]).outcome(true);
     let search = outcome.search.as_ref().unwrap();
     assert!(search.suggestions.is_empty() && search.rejected.is_empty());
-    insta::assert_snapshot!(summary::conclusion(&outcome));
+    insta::assert_snapshot!(conclusion(&outcome));
 }
 
 #[test]

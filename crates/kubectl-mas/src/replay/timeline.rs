@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use autoscaler_core::{Quantity, Seconds};
 use jiff::{SignedDuration, Timestamp};
+use serde::Serialize;
 
 use super::grid::Grid;
 
@@ -73,7 +74,22 @@ pub(super) struct Record {
     pub(super) scrape_interval: SignedDuration,
 }
 
+/// The query of a metric's total load.
 #[derive(Debug, Clone)]
+pub(super) struct TotalQuery {
+    pub(super) query: String,
+    /// The query's result for a [`Load`] of 1. For a utilization, that is the request of one pod.
+    pub(super) unit: f64,
+}
+
+/// The resource requests of one pod, if they are known.
+#[derive(Debug, Clone, Copy, Default, Serialize)]
+pub(super) struct Requests {
+    pub(super) cores: Option<f64>,
+    pub(super) gib: Option<f64>,
+}
+
+#[derive(Debug, Clone, Default)]
 pub(super) struct Timeline {
     pub(super) grid: Grid,
     /// The first step with data. The steps from here to the start of `counted` are not scored. They only fill the
@@ -89,6 +105,11 @@ pub(super) struct Timeline {
     pub(super) stopped_after: SignedDuration,
     /// The load that one pod can serve, in percent of the current target value.
     pub(super) capacity: u32,
+    pub(super) requests: Requests,
+    /// The queries that could replace the metrics, by metric name.
+    pub(super) total_queries: BTreeMap<String, TotalQuery>,
+    /// The last change of the HPA's bounds in the scored period, as a sentence without its full stop.
+    pub(super) bounds_change: Option<String>,
     /// Messages about data that is missing or incomplete.
     pub(super) missing: Vec<String>,
 }

@@ -5,16 +5,17 @@ use autoscaler_core::Seconds;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::timeline::{ReplicaCount, Timeline, changes, to_f64};
+use super::timeline::{ReplicaCounts, Timeline, changes, to_f64};
 
 /// The number of evaluations by which a replayed change may be earlier or later than the recorded one. This allows for
 /// the offset and the jitter of the operator's timers.
 pub(super) const EVALUATIONS_OFF: usize = 2;
 
-/// A replay is trusted only if it deviates from the recorded replica counts by at most this percentage on average.
-const MAX_DEVIATION: f64 = 5.0;
-/// A replay is trusted only if its pod-hours differ from the recorded ones by at most this percentage.
-const MAX_COST_DIFFERENCE: f64 = 2.0;
+/// The percentage by which an autoscaler's own samples of the load may differ from those in Prometheus. Near the edge of
+/// the tolerance, that decides when the replica count changes, and whether it does.
+pub(super) const NOISE: i128 = 5;
+/// A replay is trusted only if the deviation that such noise does not explain is at most this percentage on average.
+const MAX_UNEXPLAINED: f64 = 3.0;
 /// A replay is trusted only if replica counts were recorded for at least this percentage of the time.
 const MIN_COVERAGE: f64 = 50.0;
 
@@ -36,16 +37,15 @@ pub(super) struct Trust {
     pub(super) deviation_percent: f64,
     /// The percentage by which the replay costs more than the record, apart from changes that are only early or late.
     pub(super) cost_difference_percent: f64,
+    /// The mean distance of the record from the range of the replays with a slightly lower and higher load.
+    pub(super) unexplained_percent: f64,
 }
 
 impl Trust {
-    /// Returns whether the recorded replicas equal the replay only because neither ever changed.
-    pub(super) fn is_inconclusive(&self) -> bool {
-        self.recorded_changes == 0 && self.deviation_percent < 1.0
-    }
-
-    /// Compares a replay with the recorded replicas. Returns `None` if none are recorded in the scored period.
-    pub(super) fn new(replayed: &[Option<ReplicaCount>], timeline: &Timeline, interval: Seconds) -> Option<Self> {
+    /// Compares replays with the recorded replicas: of the load as it was, and of one that is lower and higher by
+    /// [`NOISE`]. Returns `None` if no replicas are recorded in the scored period.
+    pub(super) fn new(replays: [&ReplicaCounts; 3], timeline: &Timeline, interval: Seconds) -> Option<Self> {
+        let replayed = replays[0];
         let (record, grid) = (timeline.record.as_ref()?, timeline.grid);
         let (slack, lag) = (
             EVALUATIONS_OFF * grid.steps_in(interval.duration()),
@@ -73,12 +73,24 @@ impl Trust {
         let is_missed = |(step, _, to): &&(usize, u32, u32)| changes(replayed, near(*step)).all(|(.., own)| own != *to);
         let missed: Vec<_> = recorded.iter().filter(is_missed).collect();
         let recorded_percent = 100.0 * to_f64(offs.len()) / to_f64(timeline.counted.len());
-        // Almost any replay is close to a nearly constant replica count, so also require similar changes.
-        let own = changes(replayed, timeline.counted.clone()).count();
-        let moves_alike = !recorded.is_empty() && own <= 2 * recorded.len() && 2 * missed.len() <= recorded.len();
-        let is_close = deviation_percent <= MAX_DEVIATION && cost_difference_percent.abs() <= MAX_COST_DIFFERENCE;
+        let unexplained = |step: usize| {
+            let recorded = record.replica_counts[step]?.replicas;
+            let counts = replays.iter().flat_map(|replay| &replay[near(step)]).flatten();
+            let counts = counts.map(|count| count.replicas);
+            Some(f64::from(
+                recorded.abs_diff(recorded.clamp(counts.clone().min()?, counts.max()?)),
+            ))
+        };
+        let unexplained: f64 = timeline.counted.clone().filter_map(unexplained).sum();
+        let unexplained_percent = 100.0 * unexplained / replicas.max(1.0);
+        // Almost any replay is close to a nearly constant replica count, so also require about as many changes.
+        let moves_alike = replays.iter().any(|replay| {
+            let own = changes(replay, timeline.counted.clone()).count();
+            own.max(recorded.len()) <= 2 * own.min(recorded.len()) + 2
+        });
         Some(Self {
-            trusted: is_close && recorded_percent >= MIN_COVERAGE && moves_alike,
+            trusted: unexplained_percent <= MAX_UNEXPLAINED && recorded_percent >= MIN_COVERAGE && moves_alike,
+            unexplained_percent,
             source: record.source,
             scrape_interval_seconds: record.scrape_interval.as_secs(),
             recorded_changes: recorded.len(),

@@ -330,7 +330,9 @@ fn pause_cause(input: &Input<'_>) -> Option<String> {
         return Some("mode is Paused".to_owned());
     }
     let until = explain::time(input.snapshot.requests.pause_end(input.now)?);
-    Some(format!("the annotation {PAUSED_UNTIL} pauses the autoscaler until {until}"))
+    Some(format!(
+        "the annotation {PAUSED_UNTIL} pauses the autoscaler until {until}"
+    ))
 }
 
 /// Records whether a target with zero replicas is asleep or paused by a user (R25). This happens even if the evaluation

@@ -18,6 +18,8 @@ pub enum Pitfall {
     RangeResult,
     /// The result has one series for each pod.
     ByPod,
+    /// The result is a rate without an aggregation, so it has one series for each counter.
+    BareRate,
     /// The result is a quantile of a histogram, which does not grow with the total load.
     Quantile,
     /// The argument of `histogram_quantile` has lost the label `le`.
@@ -33,7 +35,11 @@ pub(super) fn find(text: &str) -> Vec<Pitfall> {
     let result = result(query.clone());
     let is_by_pod = matches!(&result, Expr::Aggregate(AggregateExpr { modifier: Some(LabelModifier::Include(by)), .. })
         if by.labels.iter().any(|label| label == "pod"));
+    let is_bare_rate = argument(&result, &["rate", "irate", "increase"])
+        .and_then(selector)
+        .is_some();
     let all = [
+        (Pitfall::BareRate, is_bare_rate && !any_part(&result, names_one_pod)),
         (Pitfall::RangeResult, query.value_type() == ValueType::Matrix),
         (Pitfall::ByPod, is_by_pod && !any_part(&result, names_one_pod)),
         (Pitfall::Quantile, argument(&result, &["histogram_quantile"]).is_some()),
@@ -130,6 +136,8 @@ mod tests {
             ("2 * max(jobs)", vec![RawMetric("jobs".to_owned())]),
             ("(sum(rate(a[5m])) by (namespace, pod)) * 60", vec![ByPod]),
             ("sum by (pod) (rate(a{pod='web-0'}[5m]))", vec![]),
+            ("60 * rate(a{job='web'}[5m])", vec![BareRate]),
+            ("rate(a{pod='web-0'}[5m])", vec![]),
             ("max(sum by (pod) (rate(a[5m])))", vec![]),
             (
                 "1000 * histogram_quantile(0.9, sum by (le) (rate(a_bucket[5m])))",

@@ -10,9 +10,11 @@ use super::{Gatherer, is_empty};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 use crate::replay::queries::usage_metric;
-use crate::replay::timeline::Sample;
+use crate::replay::timeline::{Requests, Sample, TotalQuery};
 use crate::text::figure;
-use crate::workload::{has_pod_level_request, total_request};
+use crate::workload::{has_pod_level_request, measured, request, total_request};
+
+const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 
 /// The shortest range of a CPU rate over samples that lack cAdvisor's timestamps.
 const SHORTEST_CPU_RANGE: SignedDuration = SignedDuration::from_mins(3);
@@ -31,6 +33,7 @@ impl Gatherer<'_> {
             Some(given) => self.fetch(&format!("the {resource} usage"), given).await?,
             None => self.usage(autoscaler, resource, container).await?,
         };
+        let mut unit = 1.0;
         if metric
             .policy
             .target
@@ -41,9 +44,47 @@ impl Gatherer<'_> {
                 .zip(self.requests(autoscaler, resource, container).await?)
             {
                 *total = total.map(|used| Quantity::from_f64(used.as_f64() / request?));
+                unit = request.unwrap_or(unit);
             }
         }
+        let given = self.hints.query(metric).map(str::to_owned);
+        let query = given.unwrap_or_else(|| self.queries(autoscaler).total_cpu(container));
+        if resource == "cpu" {
+            self.total_queries
+                .insert(metric.name().to_owned(), TotalQuery { query, unit });
+        }
         Ok(totals)
+    }
+
+    /// Returns the latest requests of a whole pod. Recorded ones come before the workload's, because they include
+    /// injected sidecars.
+    pub(super) async fn pod_requests(&self, autoscaler: &Autoscaler) -> Requests {
+        let mut amounts = [None; 2];
+        for (amount, resource) in amounts.iter_mut().zip(["cpu", "memory"]) {
+            *amount = self.hints.request(resource);
+            if amount.is_none() && !self.workload.is_some_and(|it| has_pod_level_request(it, resource)) {
+                let query = self.queries(autoscaler).request(resource, None);
+                let series = self.ranges.at(&query, self.last_step_with_pods()).await;
+                *amount = series.first().and_then(|series| Some(series.points.first()?.1));
+            }
+            if let (None, Some(workload)) = (&amount, self.workload) {
+                let requests = measured(workload, resource, None).into_iter();
+                *amount = requests
+                    .filter_map(|it| request(it, resource))
+                    .reduce(|sum, next| sum + next);
+            }
+        }
+        let [cores, bytes] = amounts;
+        Requests {
+            cores,
+            gib: bytes.map(|bytes| bytes / GIB),
+        }
+    }
+
+    fn last_step_with_pods(&self) -> usize {
+        let counts = self.record.as_ref().map_or(&[][..], |record| &record.replica_counts);
+        let last = counts.iter().rposition(|count| count.is_some_and(|it| it.ready > 0));
+        last.unwrap_or(self.ranges.grid.steps - 1)
     }
 
     async fn usage(&mut self, autoscaler: &Autoscaler, resource: &str, container: Option<&str>) -> Result<Vec<Sample>> {
@@ -74,14 +115,7 @@ impl Gatherer<'_> {
     /// Switches to a rate over several scrapes if the CPU samples lack cAdvisor's timestamps. cAdvisor measures at
     /// uneven times, so the difference of two such samples varies widely even under a constant load.
     async fn check_timestamps(&mut self, autoscaler: &Autoscaler) {
-        let counts = self.record.iter().flat_map(|record| &record.replica_counts);
-        let with_pods = counts
-            .enumerate()
-            .filter(|(_, count)| count.is_some_and(|it| it.ready > 0));
-        let step = with_pods
-            .map(|(step, _)| step)
-            .last()
-            .unwrap_or(self.ranges.grid.steps - 1);
+        let step = self.last_step_with_pods();
         let query = format!("{}[10m]", self.queries(autoscaler).cpu_counters());
         if let Some(interval) = even_interval(&self.ranges.at(&query, step).await) {
             let range = SignedDuration::from_secs((interval * 4).as_secs()).max(SHORTEST_CPU_RANGE);

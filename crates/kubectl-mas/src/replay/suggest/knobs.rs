@@ -12,7 +12,7 @@ use crate::metric::Metric;
 use crate::replay::need::Need;
 use crate::setting::{Setting, field};
 
-const WINDOW: &str = "behavior.scaleDown.stabilizationWindowSeconds";
+pub(in crate::replay) const WINDOW: &str = "behavior.scaleDown.stabilizationWindowSeconds";
 
 /// The highest utilization target, in percent, that the search may suggest as an increase.
 const HIGHEST_UTILIZATION: f64 = 90.0;
@@ -134,13 +134,7 @@ impl Knobs {
 
     /// Returns the settings that turn the current spec into the one that `position` describes.
     pub(super) fn settings(&self, position: &Position) -> Vec<Setting> {
-        let target = |(field, amount): &(String, String)| {
-            let other =
-                scaled(amount, position.percent, field.ends_with("Utilization")).filter(|other| other != amount);
-            other
-                .filter(|_| position.percent != 100)
-                .map(|other| Setting::new(field, other))
-        };
+        let target = |target| scaled_target(target, position.percent);
         let turned = self
             .values
             .iter()
@@ -153,7 +147,7 @@ impl Knobs {
 /// Returns the values of `minReplicas` to try: some below the current one, and the replicas that the load needs most of
 /// the time. Never goes below 2, because those replicas provide availability. Returns none with `spec.membership`,
 /// because the minimum may protect a quorum.
-fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>]) -> Vec<u32> {
+pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>]) -> Vec<u32> {
     let (min, max) = (
         autoscaler.policy.bounds.lowest().get(),
         autoscaler.policy.bounds.max().get(),
@@ -183,16 +177,32 @@ fn policies(field: &str, current: &ScalingRules, values: &[&[(&str, u32, u32)]])
         .collect()
 }
 
+/// Returns the settings that scale all target values to `percent` of their amounts.
+pub(in crate::replay) fn scaled_targets(autoscaler: &Autoscaler, percent: i32) -> Vec<Setting> {
+    let targets = targets(autoscaler);
+    targets
+        .iter()
+        .filter_map(|target| scaled_target(target, percent))
+        .collect()
+}
+
+fn scaled_target((field, amount): &(String, String), percent: i32) -> Option<Setting> {
+    let other = scaled(amount, percent, field.ends_with("Utilization"))?;
+    (percent != 100 && other != *amount).then(|| Setting::new(field, other))
+}
+
 /// Returns the field path and the amount of each metric's target value. Skips queries that depend only on the time
-/// and those that `convert` generated, because they return replica counts, not load.
+/// and those that `convert` generated, because they return replica counts, not load. Also skips memory, because a
+/// replay cannot know how much fewer pods would use.
 fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     let mut targets = Vec::new();
     let is_generated =
         |metric: &Metric| autoscaler.kind == SCALED_OBJECT && metric.trigger_in(&autoscaler.original).is_none();
+    let is_memory = |metric: &Metric| metric.resource().is_some_and(|(name, _)| name == "memory");
     for metric in autoscaler
         .metrics
         .iter()
-        .filter(|metric| !metric.is_a_schedule() && !is_generated(metric))
+        .filter(|metric| !metric.is_a_schedule() && !is_generated(metric) && !is_memory(metric))
     {
         if let Some((pointer, amount)) = metric.written_target() {
             let amount = amount.as_str().map_or_else(|| amount.to_string(), str::to_owned);

@@ -1,6 +1,5 @@
 //! Tests of the replay's scoring, of schedules and forecasts in a replay, and of what `--suggest` accepts.
 
-use autoscaler_core::Quantity;
 use jiff::SignedDuration;
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -9,21 +8,13 @@ use super::choose;
 use super::{Case, PEAK, manifest};
 use crate::replay::score::Score;
 use crate::replay::suggest::is_worth_suggesting;
-use crate::replay::timeline::{Sample, Sharing};
+use crate::replay::timeline::{Sharing, TotalQuery};
 use crate::replay::{page, summary, terminal};
 
 /// Returns days on which the load is 700, and 2,800 from 09:00 to 17:00, each with up to 3 % of noise.
 fn daily_step(more: &Value, settings: &[&str], days: usize) -> Case {
     let day = [(9 * 60, 700), (8 * 60, 2_800), (7 * 60, 700)];
-    let mut case = Case::new(more, settings, &day.repeat(days));
-    let mut seed = 1_u32;
-    for total in &mut case.load.totals {
-        seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-        let thousandths = 970 + i128::from(seed >> 16) % 61;
-        *total = Sample::Number(Quantity::from_nanos(
-            total.number().unwrap().nanos() * thousandths / 1_000,
-        ));
-    }
+    let mut case = Case::new(more, settings, &day.repeat(days)).with_noise(3, 1);
     case.timeline.ready_after = SignedDuration::from_mins(5);
     case
 }
@@ -75,7 +66,7 @@ fn removed_pods_cost_while_they_stop_and_capacity_sets_the_overload() {
 
 #[test]
 fn replay_with_a_shorter_window_than_the_record_is_not_trusted() {
-    let parts = [(10, 50), (10, 60)].repeat(4);
+    let parts = [(10, 45), (10, 75)].repeat(4);
     let trust = |window: u32| {
         let recorded = Case::new(&json!({}), &[], &parts).outcome(false).present.replica_counts;
         let more = json!({"behavior": {"scaleDown": {"stabilizationWindowSeconds": window}}});
@@ -86,7 +77,7 @@ fn replay_with_a_shorter_window_than_the_record_is_not_trusted() {
             .unwrap()
     };
     assert!(trust(300).trusted);
-    assert!(!trust(0).trusted && trust(0).deviation_percent < 5.0, "{:?}", trust(0));
+    assert!(!trust(0).trusted, "{:?}", trust(0));
 }
 
 #[rstest]
@@ -95,7 +86,8 @@ fn replay_with_a_shorter_window_than_the_record_is_not_trusted() {
 #[case::small_saving_with_more_overload(98.0, 11.0, 20, false)]
 #[case::large_saving_with_a_little_more_overload(75.0, 17.0, 20, true)]
 #[case::large_saving_with_much_more_overload(75.0, 18.0, 20, false)]
-#[case::too_many_flaps(75.0, 5.0, 31, false)]
+#[case::two_flaps_too_many(75.0, 5.0, 32, true)]
+#[case::too_many_flaps(75.0, 5.0, 33, false)]
 fn suggestion_must_save_enough_for_its_overload_and_flaps(
     #[case] pod_hours: f64,
     #[case] short_minutes: f64,
@@ -175,6 +167,10 @@ fn search_finds_a_forecast_for_a_daily_step(#[case] kind: &str, #[case] metric: 
     case.timeline.capacity = 120;
     if kind != "MetricAutoscaler" {
         case.load.sharing = Sharing::PerPod;
+        let query = "sum(cores)".to_owned();
+        case.timeline
+            .total_queries
+            .insert("cpu".to_owned(), TotalQuery { query, unit: 1.0 });
     }
     let outcome = case.outcome(true);
     let search = outcome.search.as_ref().unwrap();

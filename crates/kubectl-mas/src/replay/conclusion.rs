@@ -1,0 +1,155 @@
+//! Writes the sentences that say what a replay found, and what a change would do.
+
+use super::diagnosis::{Diagnosis, Problem};
+use super::outcome::{Identity, Outcome};
+use super::score::Score;
+use super::suggest::SMALLEST_SAVING;
+use super::trial::Suggestion;
+use crate::setting::Setting;
+use crate::text::{counted, duration, figure};
+
+/// Summarizes the outcome: the effect of `--set`, the diagnosis with its change, and any doubt about the replay.
+pub(super) fn conclusion(outcome: &Outcome) -> String {
+    let present = &outcome.present.score;
+    let mut sentences = Vec::new();
+    if let Some(changed) = &outcome.changed {
+        let doubt = outcome
+            .no_saving
+            .as_ref()
+            .map(|why| format!(", but that is no prediction, because {why}"));
+        let effect = against(&changed.score, present);
+        sentences.push(format!(
+            "{} {effect}{}.",
+            changed_settings(outcome),
+            doubt.unwrap_or_default()
+        ));
+    }
+    sentences.push(outcome.diagnosis.finding.clone());
+    sentences.extend(action(outcome));
+    if let Some(why) = &outcome.no_saving {
+        sentences.push(format!("No saving is estimated, because {why}."));
+    }
+    if outcome.follows_a_queue {
+        sentences.push("A MetricAutoscaler with spec.queue computes the workers that the jobs need.".to_owned());
+    }
+    match (&outcome.bounds_change, &outcome.trust) {
+        (Some(change), _) => sentences.push(format!("{change}, but the replay uses today's value throughout.")),
+        (None, Some(trust)) if !trust.trusted => {
+            sentences.push("The replay does not match the recorded replicas, so treat it with caution.".to_owned());
+        }
+        (None, _) => {}
+    }
+    if present.minutes_without_data >= 0.01 * present.minutes {
+        sentences.push(format!(
+            "There is no data for {}.",
+            duration(present.minutes_without_data)
+        ));
+    }
+    sentences.join(" ")
+}
+
+/// Says what to change and what that does, or what a search has found in vain.
+fn action(outcome: &Outcome) -> Option<String> {
+    let Diagnosis {
+        problem,
+        change,
+        suggestion,
+        ..
+    } = &outcome.diagnosis;
+    if let (Some(suggestion), None) = (suggestion, &outcome.no_saving) {
+        return Some(format!(
+            "What to change: {change}. That {}.",
+            effect(suggestion, outcome)
+        ));
+    }
+    if *problem != Problem::Healthy {
+        return Some(format!("What to change: {change}."));
+    }
+    let search = outcome.search.as_ref()?;
+    Some(if search.rejected.is_empty() {
+        format!(
+            "None of {} alternatives saved {SMALLEST_SAVING}% without more overload or flapping.",
+            search.tried
+        )
+    } else {
+        "The cheaper settings that won on the first two thirds of the data lost on the last third.".to_owned()
+    })
+}
+
+/// Completes a sentence about a suggestion: its cost, its overload, and the conditions under which they hold.
+pub(super) fn effect(suggestion: &Suggestion, outcome: &Outcome) -> String {
+    let whole = &outcome.present.score;
+    let mut parts = vec![against(&suggestion.score, &suggestion.baseline)];
+    if suggestion.score.minutes < whole.minutes {
+        parts.push(format!(" in the last {}", duration(suggestion.score.minutes)));
+    }
+    parts.extend(
+        cautions(suggestion, outcome)
+            .iter()
+            .map(|caution| format!("; {caution}")),
+    );
+    parts.concat()
+}
+
+/// Returns what a user must know wherever a suggestion appears.
+pub(super) fn cautions(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String> {
+    let whole = &outcome.present.score;
+    let mut cautions = Vec::new();
+    if suggestion.raises_target && whole.is_under_a_week() {
+        let data = duration(whole.minutes - whole.minutes_without_data);
+        cautions.push(format!(
+            "the higher target value rests on only {data} of data, and may overload on other days"
+        ));
+    } else if suggestion.raises_target && suggestion.sets("forecast") {
+        cautions.push("the higher target value is safe only while the forecast works".to_owned());
+    }
+    if !suggestion.patches_original {
+        cautions.push("this needs a MetricAutoscaler".to_owned());
+    }
+    if suggestion.needs_time_zone {
+        cautions.push("the forecast needs spec.timeZone".to_owned());
+    }
+    cautions
+}
+
+/// Describes the settings behind the "changed" column.
+pub(super) fn changed_settings(outcome: &Outcome) -> String {
+    let Identity { kind, name, .. } = &outcome.autoscaler;
+    let settings: Vec<String> = outcome.settings.iter().map(Setting::to_string).collect();
+    if outcome.autoscaler == outcome.present_autoscaler {
+        settings.join(", ")
+    } else if settings.is_empty() {
+        format!("{kind} {name}")
+    } else {
+        format!("{kind} {name} with {}", settings.join(", "))
+    }
+}
+
+fn against(score: &Score, present: &Score) -> String {
+    let cost = match score.saving(present) {
+        _ if present.pod_hours == 0.0 => format!("{} pod-hours instead of none", figure(score.pod_hours)),
+        0.0 => "the same pod-hours".to_owned(),
+        saving if saving > 0.0 => format!("{}% fewer pod-hours", figure(saving)),
+        saving => format!("{}% more pod-hours", figure(-saving)),
+    };
+    let more = if score.flaps != present.flaps {
+        format!(
+            ", and {} instead of {}",
+            counted(score.flaps.into(), "flap"),
+            present.flaps
+        )
+    } else if score.changes > present.changes {
+        format!(
+            ", and {} instead of {}",
+            counted(score.changes.into(), "change"),
+            present.changes
+        )
+    } else {
+        String::new()
+    };
+    let overload = counted(score.short_minutes, "overloaded minute");
+    format!(
+        "would have cost {cost}, with {overload} instead of {}{more}",
+        figure(present.short_minutes)
+    )
+}

@@ -1,0 +1,189 @@
+//! What the report of many autoscalers keeps of each.
+
+use std::cmp::Ordering;
+
+use anyhow::Result;
+use serde::Serialize;
+
+use super::prices::{Cost, Prices};
+use crate::manifest::Manifest;
+use crate::replay::conclusion::{cautions, conclusion};
+use crate::replay::diagnosis::{Problem, Severity};
+use crate::replay::outcome::{Identity, Outcome};
+use crate::replay::score::Score;
+use crate::selection::Name;
+use crate::setting::Setting;
+use crate::text::percent;
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Row {
+    pub(super) namespace: String,
+    kind: String,
+    name: String,
+    /// The reason why the autoscaler was not replayed.
+    pub(super) reason: Option<String>,
+    #[serde(flatten)]
+    pub(super) replay: Option<Replay>,
+    #[serde(skip)]
+    pub(super) short_name: String,
+    /// Whether the totals include the row. A workload with several autoscalers counts once.
+    #[serde(skip)]
+    pub(super) is_counted: bool,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Replay {
+    pub(super) severity: Severity,
+    pub(super) problem: Problem,
+    pub(super) finding: String,
+    /// What to change, as "old → new".
+    pub(super) change: String,
+    /// The change as YAML and as a command, if it can be written as such.
+    yaml: Option<String>,
+    command: Option<String>,
+    /// What a user must know before making the change, or to understand the row.
+    pub(super) notes: Vec<String>,
+    conclusion: String,
+    /// Whether the replay matches the recorded replicas. `None` if none are recorded.
+    matches_record: Option<bool>,
+    /// The autoscaler that scales the workload now, if it is another one.
+    scaled_by: Option<String>,
+    /// The score of a replay of this autoscaler's own settings.
+    #[serde(flatten)]
+    pub(super) score: Score,
+    pub(super) cost: Cost,
+    /// Whether a search for cheaper settings ran. It needs `--suggest` and enough data.
+    searched: bool,
+    pub(super) saving: Option<Saving>,
+    /// What the change costs, if it saves nothing.
+    pub(super) added_cost: Option<Cost>,
+    /// The plot and the details as HTML. It is rendered at once, so that the steps of a replay need not be kept.
+    #[serde(skip)]
+    pub(super) section: String,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Saving {
+    /// The saving in the part of the period on which the change was judged.
+    percent: f64,
+    /// That percentage of the cost of the whole period.
+    #[serde(flatten)]
+    pub(super) cost: Cost,
+    settings: Vec<Setting>,
+    command: Option<String>,
+}
+
+impl Row {
+    pub(super) fn new(manifest: &Manifest, replay: Result<Replay>, is_counted: bool) -> Self {
+        let [namespace, kind, name] = manifest.identity().map(str::to_owned);
+        Self {
+            namespace,
+            kind,
+            name,
+            reason: replay.as_ref().err().map(|error| format!("{error:#}")),
+            replay: replay.ok(),
+            short_name: Name::of(manifest).to_string(),
+            is_counted,
+        }
+    }
+
+    /// Orders rows by severity. Within one, orders risks by their overload, savings by their size, and the others by
+    /// their cost.
+    pub(super) fn by_urgency(&self, other: &Self) -> Ordering {
+        let (Some(own), Some(other)) = (&self.replay, &other.replay) else {
+            return other.replay.is_some().cmp(&self.replay.is_some());
+        };
+        let weight = |it: &Replay| {
+            let overload = if it.severity <= Severity::Warning {
+                it.score.short_minutes
+            } else {
+                0.0
+            };
+            (overload, it.saving.as_ref().map(|it| it.cost.rank()), it.cost.rank())
+        };
+        let by_weight = weight(other).partial_cmp(&weight(own)).unwrap_or(Ordering::Equal);
+        own.severity.cmp(&other.severity).then(by_weight)
+    }
+}
+
+impl Replay {
+    pub(super) fn new(outcome: &Outcome, prices: Prices) -> Self {
+        let diagnosis = &outcome.diagnosis;
+        let suggestion = diagnosis.suggestion.as_ref();
+        let score = outcome.changed.as_ref().unwrap_or(&outcome.present).score;
+        let cost = Cost::new(&score, outcome.requests, prices);
+        let mut saving = None;
+        let mut added_cost = None;
+        if let (Some(suggestion), None) = (suggestion, &outcome.no_saving) {
+            let percent = suggestion.saving();
+            if percent > 0.0 {
+                saving = Some(Saving {
+                    percent,
+                    cost: cost.times(percent / 100.0),
+                    settings: suggestion.settings.clone(),
+                    command: suggestion.command.clone(),
+                });
+            } else if percent < 0.0 {
+                added_cost = Some(cost.times(-percent / 100.0));
+            }
+        }
+        let Identity { kind, name, .. } = &outcome.present_autoscaler;
+        let scaled_by = outcome.changed.is_some().then(|| format!("{kind} {name}"));
+        let mut notes = suggestion.map(|it| cautions(it, outcome)).unwrap_or_default();
+        notes.extend(
+            scaled_by
+                .iter()
+                .map(|other| format!("{other} scales this workload now")),
+        );
+        notes.extend(outcome.bounds_change.clone());
+        notes.extend(
+            outcome
+                .no_saving
+                .iter()
+                .map(|why| format!("no saving is estimated, because {why}")),
+        );
+        if outcome.follows_a_queue && diagnosis.problem != Problem::OscillatingQueue {
+            notes.push("consider spec.queue".to_owned());
+        }
+        Self {
+            severity: diagnosis.severity,
+            problem: diagnosis.problem,
+            finding: diagnosis.finding.clone(),
+            change: diagnosis.change.clone(),
+            yaml: suggestion.map(|it| it.yaml.clone()),
+            command: suggestion.and_then(|it| it.command.clone()),
+            notes,
+            conclusion: conclusion(outcome),
+            matches_record: outcome.trust.as_ref().map(|trust| trust.trusted),
+            scaled_by,
+            score,
+            cost,
+            searched: outcome.search.is_some(),
+            saving,
+            added_cost,
+            section: String::new(),
+        }
+    }
+
+    /// Returns what the change saves. That is negative if it costs more.
+    pub(super) fn net_saving(&self) -> Option<Cost> {
+        let saved = self.saving.as_ref().map(|it| it.cost);
+        saved.or(self.added_cost.map(|it| it.times(-1.0)))
+    }
+
+    /// Formats some minutes as a share of the period.
+    pub(super) fn share(&self, minutes: f64) -> String {
+        percent(minutes, self.score.minutes)
+    }
+
+    pub(super) const fn matches(&self) -> &'static str {
+        match self.matches_record {
+            Some(true) => "yes",
+            Some(false) => "no",
+            None => "unknown",
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Replays other settings, and turns them into a suggestion that the user can apply.
+
+use std::ops::Range;
+
+use anyhow::Result;
+use autoscaler_api::limits::MAX_READY_AFTER_SECONDS;
+use json_patch::Patch;
+use serde::Serialize;
+
+use super::choose::Choice;
+use super::forecasts::{self, Forecasts};
+use super::need::Need;
+use super::score::Score;
+use super::simulate::Simulation;
+use super::timeline::{Loads, ReplicaCounts, Timeline};
+use super::{change, patch, totals};
+use crate::autoscaler::Autoscaler;
+use crate::convert::SCALED_OBJECT;
+use crate::metric::Metric;
+use crate::setting::Setting;
+
+/// The shortest time with a forecast, in minutes, on which it is judged.
+const SHORTEST_FORECAST: f64 = 24.0 * 60.0;
+
+const TIME_ZONE_COMMENT: &str = "  # The forecast needs the time zone of your users:\n  # timeZone: Europe/Berlin\n";
+
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Suggestion {
+    pub(super) settings: Vec<Setting>,
+    /// The settings as "old → new".
+    pub(super) changes: Vec<String>,
+    /// The patch for the autoscaler as a `MetricAutoscaler`.
+    pub(super) patch: Patch,
+    /// The command that applies the settings. There is none if a metric must first be replaced by a query.
+    pub(super) command: Option<String>,
+    /// The changed fields of the user's own object, or else a complete `MetricAutoscaler`.
+    pub(super) yaml: String,
+    /// Whether the user's own object can have the settings, so that it needs no conversion.
+    #[serde(skip)]
+    pub(super) patches_original: bool,
+    #[serde(skip)]
+    pub(super) raises_target: bool,
+    #[serde(skip)]
+    pub(super) needs_time_zone: bool,
+    #[serde(flatten)]
+    pub(super) score: Score,
+    /// The score of the present settings on the same steps.
+    #[serde(skip)]
+    pub(super) baseline: Score,
+    #[serde(skip)]
+    pub(super) replica_counts: ReplicaCounts,
+}
+
+/// The data on which settings are tried.
+#[derive(Clone, Copy)]
+pub(super) struct Data<'a> {
+    pub(super) choice: &'a Choice,
+    pub(super) loads: &'a Loads,
+    pub(super) timeline: &'a Timeline,
+    pub(super) needs: &'a [Option<Need>],
+    /// The replay to compare with.
+    pub(super) present: &'a ReplicaCounts,
+}
+
+/// The autoscaler with a forecast, or without.
+pub(super) struct Variant {
+    /// The settings that all trials of this variant have.
+    pub(super) fixed: Vec<Setting>,
+    /// Whether the metrics are replayed as queries of their totals, because they cannot have a forecast as they are.
+    as_totals: bool,
+    loads: Loads,
+    forecasts: Forecasts,
+}
+
+impl Suggestion {
+    /// Returns the saved pod-hours in percent.
+    pub(super) fn saving(&self) -> f64 {
+        self.score.saving(&self.baseline)
+    }
+
+    pub(super) fn sets(&self, field: &str) -> bool {
+        self.settings
+            .iter()
+            .any(|setting| setting.steps().next() == Some(field))
+    }
+}
+
+impl Data<'_> {
+    pub(super) fn present_score(self, steps: Range<usize>) -> Score {
+        let bounds = self.choice.present.policy.bounds;
+        Score::new(self.present, self.needs, bounds, self.timeline, steps)
+    }
+
+    pub(super) fn variant(self, fixed: Vec<Setting>, as_totals: bool) -> Result<Variant> {
+        let base = self.choice.base();
+        let mut variant = Variant {
+            fixed,
+            as_totals,
+            loads: if as_totals {
+                totals::loads(base, self.loads, self.timeline.grid)
+            } else {
+                self.loads.clone()
+            },
+            forecasts: Forecasts::new(),
+        };
+        variant.forecasts = forecasts::forecasts(&variant.apply(base, &[])?, &variant.loads, self.timeline);
+        Ok(variant)
+    }
+
+    /// Returns the variant that adds a forecast, or the reason why one cannot be judged on the steps before `end`.
+    pub(super) fn with_forecast(self, end: usize) -> Result<Result<Variant, &'static str>> {
+        let metrics = self.choice.base().metrics.iter();
+        let suitable: Vec<&Metric> = metrics.filter(|it| it.is_total_load()).collect();
+        if suitable.is_empty() {
+            return Ok(Err("no metric is a total load, such as a request rate or CPU"));
+        }
+        let seconds = self.timeline.ready_after.as_secs().min(MAX_READY_AFTER_SECONDS.into());
+        let on = Setting::new("forecast.readyAfterSeconds", seconds);
+        let variant = self.variant(vec![on], suitable.iter().all(|metric| !metric.supports_forecast))?;
+        let first = forecasts::first_step(&variant.forecasts);
+        let first = first.map_or(end, |first| first.clamp(self.timeline.counted.start, end));
+        if self.present_score(first..end).minutes < SHORTEST_FORECAST {
+            return Ok(Err("the replay has less than about five days of data"));
+        }
+        Ok(Ok(variant))
+    }
+
+    /// Returns the steps before `end` on which a variant is judged. They leave out the days before a new forecast has
+    /// enough history, because those would count against it.
+    pub(super) fn judged_steps(self, variant: &Variant, end: usize) -> Range<usize> {
+        let start = self.timeline.counted.start;
+        match forecasts::first_step(&variant.forecasts) {
+            Some(first) if !variant.fixed.is_empty() => first.max(start)..end,
+            Some(_) | None => start..end,
+        }
+    }
+
+    /// Returns the approximate score of some settings.
+    pub(super) fn estimate(self, variant: &Variant, settings: &[Setting], steps: Range<usize>) -> Result<Score> {
+        let tried = variant.apply(self.choice.base(), settings)?;
+        let replica_counts = self.simulation(&tried, variant).estimate(steps.end)?;
+        Ok(Score::new(
+            &replica_counts,
+            self.needs,
+            tried.policy.bounds,
+            self.timeline,
+            steps,
+        ))
+    }
+
+    /// Replays some settings, and scores them on `steps`.
+    pub(super) fn suggestion(self, variant: &Variant, settings: &[Setting], steps: Range<usize>) -> Result<Suggestion> {
+        let Choice { named, .. } = self.choice;
+        let mut tried = variant.apply(self.choice.base(), settings)?;
+        let replica_counts = self.simulation(&tried, variant).run(steps.end)?;
+        if tried.kind == SCALED_OBJECT {
+            // Make the patch set the interval that was replayed. Otherwise the converted object would keep KEDA's
+            // `pollingInterval`, which `convert` writes to this field.
+            tried.object["spec"]["intervalSeconds"] = tried.spec.interval_seconds.into();
+        }
+        if variant.as_totals {
+            totals::write_queries(&mut tried, &self.timeline.total_queries);
+        }
+        let settings = [&self.choice.settings, &variant.fixed, settings].concat();
+        let mut edit = patch::edit(named, &settings, &tried.object);
+        let needs_time_zone = tried.spec.forecast.is_some() && tried.spec.time_zone.is_none();
+        if needs_time_zone {
+            edit.yaml.push_str(TIME_ZONE_COMMENT);
+        }
+        let amount = |metric: &Metric| metric.policy.target.map(|target| target.amount());
+        let mut metrics = tried.metrics.iter().zip(&named.metrics);
+        Ok(Suggestion {
+            changes: settings.iter().map(|it| change::describe(named, it)).collect(),
+            settings,
+            patch: json_patch::diff(&named.object, &tried.object),
+            command: (edit.patches_original || !variant.as_totals).then_some(edit.command),
+            yaml: edit.yaml,
+            patches_original: edit.patches_original,
+            raises_target: metrics.any(|(new, old)| amount(new) > amount(old)),
+            needs_time_zone,
+            score: Score::new(
+                &replica_counts,
+                self.needs,
+                tried.policy.bounds,
+                self.timeline,
+                steps.clone(),
+            ),
+            baseline: self.present_score(steps),
+            replica_counts,
+        })
+    }
+
+    fn simulation<'a>(&'a self, autoscaler: &'a Autoscaler, variant: &'a Variant) -> Simulation<'a> {
+        Simulation {
+            autoscaler,
+            loads: &variant.loads,
+            forecasts: &variant.forecasts,
+            timeline: self.timeline,
+            needs: self.needs,
+        }
+    }
+}
+
+impl Variant {
+    fn apply(&self, base: &Autoscaler, settings: &[Setting]) -> Result<Autoscaler> {
+        let mut changed = base.with(&[&self.fixed, settings].concat())?;
+        if self.as_totals {
+            totals::read_as_totals(&mut changed);
+        }
+        Ok(changed)
+    }
+}
