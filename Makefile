@@ -222,6 +222,10 @@ test-nodes: node-packages previous image native-release node-binaries tool-cosig
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
 		-- --nocapture --test-threads 1 $(FILTER)
 
+.PHONY: test-report
+test-report: ## Check the report of kubectl mas replay against the real HPA controller (needs root; 45 minutes; PAGE=/path/file.html)
+	@$(MAKE) --no-print-directory test-nodes FILTER='--ignored report::'
+
 COMMAND ?=
 
 .PHONY: cluster

@@ -25,6 +25,7 @@ mod reader;
 mod recipes;
 mod release;
 mod replay;
+mod report;
 mod shipped;
 mod test_namespace;
 mod upgrade;

@@ -83,7 +83,7 @@ async fn replay_finds_prometheus_and_reports_every_hpa_without_a_port_forward() 
 }
 
 /// Runs commands with the plugin on the PATH, and returns their output and their errors.
-async fn run(ns: &TestNamespace, commands: &str) -> String {
+pub(crate) async fn run(ns: &TestNamespace, commands: &str) -> String {
     let built = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../debug");
     ns.installation
         .reader

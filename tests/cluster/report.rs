@@ -1,0 +1,74 @@
+//! Checks `kubectl mas replay` against the real HPA controller, with metrics-server, cAdvisor and kube-state-metrics.
+
+use std::time::Duration;
+
+use autoscaler_testkit::metrics_api::RealMetrics;
+use autoscaler_testkit::node::Monitoring;
+use autoscaler_testkit::wait::eventually_slowly;
+use serde_json::{Value, json};
+
+use crate::replay::run;
+use crate::test_namespace::with_namespace;
+
+const MANIFESTS: &str = include_str!("manifests/noisy-load.yaml");
+
+/// The name of each HPA, its settings, its load in millicores, and its diagnosis. One replica serves 30 millicores.
+const CASES: [(&str, &str, &str, &str); 4] = [
+    ("checkout", "maxReplicas: 2", "90 + t / 60", "LimitedByMaximum"),
+    (
+        "mailer",
+        "maxReplicas: 8\n  behavior: {scaleDown: {stabilizationWindowSeconds: 30}}",
+        "t % 240 < 150 ? 78 : 45",
+        "Flapping",
+    ),
+    ("search", "minReplicas: 6\n  maxReplicas: 10", "35", "MinimumTooHigh"),
+    (
+        "web",
+        "minReplicas: 2\n  maxReplicas: 10",
+        "t < 1000 ? 65 + t / 12 : 230 - t / 12",
+        "Healthy",
+    ),
+];
+
+/// With `PAGE=file.html`, also writes the page that the README shows.
+#[tokio::test]
+#[ignore = "records for 35 minutes: make test-report"]
+async fn real_hpas_under_a_noisy_load_get_their_diagnoses_and_match_the_replay() {
+    with_namespace("shop", async |ns| {
+        let (cluster, namespace) = (&ns.installation.cluster, &ns.namespace);
+        let (real, monitoring) = tokio::join!(RealMetrics::start(cluster), Monitoring::start(cluster));
+        let (real, monitoring) = (real.unwrap(), monitoring.unwrap());
+        for (name, settings, load, _) in CASES {
+            let manifests = MANIFESTS.replace("NAMESPACE", namespace).replace("NAME", name);
+            let manifests = manifests.replace("SETTINGS", settings).replace("MILLICORES", load);
+            ns.installation.apply(&manifests).await;
+        }
+        let replay = format!(
+            "kubectl mas replay -n {namespace} --since 32m --prometheus {}",
+            monitoring.prometheus.url()
+        );
+        eprintln!("{replay}");
+        let age = format!("time() - max(kube_deployment_created{{namespace='{namespace}'}})");
+        eventually_slowly("35 minutes are recorded", Duration::from_mins(40), || async {
+            let seconds = monitoring.prometheus.value(&age).await;
+            (seconds >= Some(35.0 * 60.0))
+                .then_some(())
+                .ok_or(format!("{seconds:?}"))
+        })
+        .await;
+
+        let page = std::env::var("PAGE").unwrap_or_else(|_| "report.html".to_owned());
+        eprintln!("{}", run(ns, &format!("{replay} -o wide --html {page}")).await);
+        for (name, ..) in CASES {
+            eprintln!("{}", run(ns, &format!("{replay} hpa {name}")).await);
+        }
+        let fleet: Value = serde_json::from_str(&run(ns, &format!("{replay} -o json 2>/dev/null")).await).unwrap();
+        let rows = fleet["autoscalers"].as_array().unwrap().iter();
+        let found: Vec<_> = rows
+            .map(|it| json!([it["name"], it["problem"], it["matchesRecord"]]))
+            .collect();
+        assert_eq!(found, CASES.map(|(name, .., problem)| json!([name, problem, true])));
+        real.end(&cluster.plane).await.unwrap();
+    })
+    .await;
+}
