@@ -60,6 +60,9 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let filter = selection.filter()?;
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
     let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
+    if !selection.is_unrendered() {
+        linter.bases = Bases::without_patches(&manifests);
+    }
     linter.archive = server.as_ref().map(|server| &server.archive);
     if !selection.has_files() {
         linter.cluster = Some(cluster);
@@ -133,7 +136,7 @@ impl<'a> Linter<'a> {
 
     /// Checks the selected autoscalers, and returns the sorted findings that are not silenced.
     async fn findings(&mut self, filter: &Filter) -> Result<Vec<Finding>> {
-        let mut all = writers::findings(self.manifests);
+        let mut all = writers::findings(self.manifests, &self.bases);
         all.retain(|(autoscaler, _)| filter.selects(&autoscaler.object));
         for manifest in filter.autoscalers(self.manifests)? {
             for word in silenced_by(manifest).filter(|word| Rule::from_str(word, true).is_err()) {
@@ -163,7 +166,9 @@ impl<'a> Linter<'a> {
         }
         let mut findings = Vec::new();
         match Autoscaler::from_manifest(manifest) {
-            Err(_) if is_patch || !mistakes.is_empty() => {}
+            // The other checks would take the defaults for the fields of the patch's base.
+            _ if is_patch => {}
+            Err(_) if !mistakes.is_empty() => {}
             Err(error) if kind == KIND => mistakes.push(spec::rejection(&error)),
             // The `MetricAutoscaler` that reads its metrics is checked instead.
             Err(_) if kind == SCALED_OBJECT && !manifest.acts() => {}

@@ -40,7 +40,7 @@ pub(crate) type Identity<'a> = [&'a str; 3];
 pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<String>) -> Vec<Manifest> {
     let mut manifests = Vec::new();
     for document @ Document { text, line } in documents::split(text) {
-        let parsed = document.parse().unwrap_or_else(|error| {
+        let mut parsed: Value = document.parse().unwrap_or_else(|error| {
             let is_named = AUTOSCALERS.iter().any(|kind| text.contains(kind));
             if is_named {
                 let hint = if text.contains("{{") { RENDER_FIRST } else { "" };
@@ -54,6 +54,13 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
             line,
             lines: OnceCell::new(),
         });
+        // A kustomization may omit its kind.
+        if parsed.is_object()
+            && parsed["kind"].is_null()
+            && Path::new(file).file_stem().is_some_and(|it| it == "kustomization")
+        {
+            parsed["kind"] = "Kustomization".into();
+        }
         for (pointer, mut object) in documents::objects(parsed).filter(|(_, object)| object["kind"].is_string()) {
             if !object["metadata"].is_object() {
                 object["metadata"] = Value::Null;
@@ -126,9 +133,13 @@ impl Manifest {
         self.origin.is_some()
     }
 
+    pub(crate) fn file(&self) -> Option<&Path> {
+        Some(Path::new(&self.origin.as_ref()?.0.file))
+    }
+
     /// Returns the directory of the object's file.
     pub(crate) fn directory(&self) -> Option<&Path> {
-        Path::new(&self.origin.as_ref()?.0.file).parent()
+        self.file()?.parent()
     }
 
     /// Returns the file and the line of a field, or of its nearest existing parent.

@@ -25,6 +25,15 @@ const QUEUES: [&str; 13] = [
     "outstanding",
 ];
 
+/// The ends of the names of queue lengths that have none of these words.
+const QUEUE_ENDINGS: [&str; 5] = [
+    "messages_ready",
+    "messagesvisible",
+    "redis_key_size",
+    "redis_stream_length",
+    "rq_jobs",
+];
+
 /// Words in metric names that indicate a duration or a ratio. Such a metric is not treated as a queue length, because
 /// it falls with more replicas.
 const DURATIONS: [&str; 6] = ["seconds", "milliseconds", "duration", "latency", "age", "time"];
@@ -62,6 +71,10 @@ impl Metric {
             HpaSource::ContainerResource(of) => Some((&of.name, Some(&of.container))),
             HpaSource::Pods(_) | HpaSource::Object(_) | HpaSource::External(_) => None,
         }
+    }
+
+    pub(crate) fn is_memory(&self) -> bool {
+        self.resource().is_some_and(|(name, _)| name == "memory")
     }
 
     /// Returns the JSON pointer of the metric's target value, and that value as written in the spec.
@@ -114,7 +127,7 @@ impl Metric {
     /// Returns whether the names of the series that the metric reads suggest a queue length.
     pub(crate) fn is_a_queue(&self) -> bool {
         self.series_names().iter().any(|name| {
-            (has_word(name, &QUEUES) || name.ends_with("messages_ready") || name.ends_with("messagesvisible"))
+            (has_word(name, &QUEUES) || QUEUE_ENDINGS.iter().any(|ending| name.ends_with(ending)))
                 && !has_word(name, &DURATIONS)
                 && !has_word(name, &RATIOS)
                 && !name.ends_with("_total")

@@ -9,7 +9,7 @@
 //! `diagnosis` and `holdout` try other settings through these modules:
 //!
 //! ```text
-//! suggest -> trial -> totals, forecasts, simulate, skip -> change, patch
+//! suggest -> trial -> total_load, forecasts, simulate, skip -> change, patch
 //! ```
 
 mod caveats;
@@ -41,7 +41,7 @@ mod suggest;
 mod summary;
 mod terminal;
 mod timeline;
-mod totals;
+mod total_load;
 mod trial;
 mod trust;
 

@@ -60,6 +60,11 @@ impl Selection {
         !self.filename.is_empty() || self.kustomize.is_some()
     }
 
+    /// Returns whether the objects are read from files as they are, so that some may be patches.
+    pub(crate) fn is_unrendered(&self) -> bool {
+        !self.filename.is_empty()
+    }
+
     pub(crate) fn filter(&self) -> Result<Filter> {
         let words: Vec<_> = self.words.iter().filter(|word| !self.is_path(word)).cloned().collect();
         Ok(Filter {

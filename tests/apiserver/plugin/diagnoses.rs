@@ -97,8 +97,8 @@ async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_acc
     let list = json!({"kind": "List", "items": manifests});
     let fleet = replayed(&env.prometheus, &list, &flags).await.unwrap();
     let rows = fleet["autoscalers"].as_array().unwrap();
-    let summary = |it: &Value| format!("{} {} {}: {}", it["severity"], it["name"], it["problem"], it["change"]);
-    let found: Vec<_> = rows.iter().map(|it| summary(it).replace('"', "")).collect();
+    let summary = |it: &Value| format!("{} {} {}: {}", it["severity"], it["name"], it["problem"], it["changes"]);
+    let found: Vec<_> = rows.iter().map(|it| summary(it).replace(['"', '[', ']'], "")).collect();
     let expected = [
         "critical recs LimitedByMaximum: maxReplicas 6 → 17",
         "warning mailer Flapping: scaleDown window 300s → 900s",

@@ -125,10 +125,7 @@ async fn lint_finds_a_missing_target_of_any_kind_in_a_cluster() {
 #[tokio::test]
 async fn kustomization_is_linted_as_its_files_and_as_kubectl_renders_it() {
     let env = TestEnv::new("lint-kustomize").await;
-    let patch = patched(
-        hpa("web"),
-        &json!({"spec": {"scaleTargetRef": null, "maxReplicas": null, "minReplicas": 12}}),
-    );
+    let patch = patched(hpa("web"), &json!({"spec": {"maxReplicas": null, "minReplicas": 12}}));
     let script = format!(
         "mkdir tree; echo '{}' >tree/hpa.yaml; echo '{patch}' >tree/patch.yaml
         echo '{{resources: [hpa.yaml], patches: [{{path: patch.yaml}}]}}' >tree/kustomization.yaml

@@ -197,9 +197,9 @@ async fn suggested_command_patches_an_hpa_whose_manifest_has_no_metrics() {
     assert_eq!(spec["metrics"][0]["resource"]["target"]["averageUtilization"], 90);
 
     env.typed("replace -f -", &hpa.to_string()).await.unwrap();
-    let yaml = suggestion["yaml"].as_str().unwrap().replace("namespace: shop", "");
+    let yaml = suggestion["yaml"].as_str().unwrap();
     let merged = env
-        .typed("patch hpa web --type=merge --patch-file=/dev/stdin -o json", &yaml)
+        .typed("patch hpa web --type=merge --patch-file=/dev/stdin -o json", yaml)
         .await;
     assert_eq!(serde_json::from_str::<Value>(&merged.unwrap()).unwrap()["spec"], *spec);
 }

@@ -2,7 +2,7 @@
 //! mistake.
 
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
+use std::path::PathBuf;
 
 use autoscaler_api::KIND;
 use serde_json::Value;
@@ -11,37 +11,66 @@ use crate::convert::HPA;
 use crate::manifest::{Identity, Manifest};
 
 /// The complete objects among some manifests.
+#[derive(Default)]
 pub(super) struct Bases<'a> {
     objects: HashMap<Identity<'a>, &'a Value>,
-    /// The kinds and names of these objects. A patch often names another namespace than its base.
-    names: HashSet<[&'a str; 2]>,
-    /// The kinds and names of the workloads whose requests or limits a patch may change.
+    may_have_patches: bool,
+    /// The files that a kustomization lists as patches.
+    patch_files: HashSet<PathBuf>,
+    /// The names of the MetricAutoscalers that have a target.
+    names: HashSet<&'a str>,
+    /// The kinds and names of the workloads whose requests or limits a patch may change. A patch often names another
+    /// namespace than its base.
     resized: HashSet<[&'a str; 2]>,
-    /// The directories that have a kustomization.
-    overlays: HashSet<&'a Path>,
 }
 
 impl<'a> Bases<'a> {
     pub(super) fn new(manifests: &'a [Manifest]) -> Self {
-        let (complete, partial): (Vec<_>, Vec<_>) = manifests.iter().partition(|it| is_complete(it));
-        let sets_resources = |patch: &&Manifest| patch.object["spec"]["template"].to_string().contains("\"resources\"");
-        let kustomizations = manifests
+        let ours = manifests
             .iter()
-            .filter(|it| ["Kustomization", "Component"].contains(&it.kind()));
+            .filter(|it| it.kind() == KIND && has(it, "/spec/scaleTargetRef"));
+        let mut bases = Self {
+            may_have_patches: true,
+            patch_files: manifests.iter().flat_map(listed_patches).collect(),
+            names: ours.map(Manifest::name).collect(),
+            ..Self::default()
+        };
+        for manifest in manifests {
+            if !bases.is_patch(manifest) {
+                bases.objects.insert(manifest.identity(), &manifest.object);
+            } else if manifest.object["spec"]["template"]
+                .to_string()
+                .contains("\"resources\"")
+            {
+                bases.resized.insert([manifest.kind(), manifest.name()]);
+            }
+        }
+        bases
+    }
+
+    /// Takes every object as complete, as those of a cluster or of a rendered kustomization must be.
+    pub(super) fn without_patches(manifests: &'a [Manifest]) -> Self {
         Self {
-            objects: complete.iter().map(|it| (it.identity(), &it.object)).collect(),
-            names: complete.into_iter().map(name).collect(),
-            resized: partial.into_iter().filter(sets_resources).map(name).collect(),
-            overlays: kustomizations.filter_map(Manifest::directory).collect(),
+            objects: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
+            ..Self::default()
         }
     }
 
-    /// Returns whether an autoscaler is a patch. A `MetricAutoscaler` without a target is more likely a mistake, unless
-    /// its base or a kustomization is present.
-    pub(super) fn is_patch(&self, autoscaler: &Manifest) -> bool {
-        let is_in_overlay = || autoscaler.directory().is_some_and(|it| self.overlays.contains(it));
-        !is_complete(autoscaler)
-            && (autoscaler.kind() != KIND || self.names.contains(&name(autoscaler)) || is_in_overlay())
+    /// Returns whether a kustomization lists an object as a patch, or it lacks a field that only a patch may omit.
+    pub(super) fn is_patch(&self, manifest: &Manifest) -> bool {
+        if !self.may_have_patches {
+            return false;
+        }
+        let has_target = has(manifest, "/spec/scaleTargetRef");
+        let is_partial = match manifest.kind() {
+            // Without its base, that is more likely a mistake.
+            KIND => !has_target && self.names.contains(manifest.name()),
+            HPA => !has_target || !has(manifest, "/spec/scaleTargetRef/kind") && !has(manifest, "/spec/maxReplicas"),
+            _ if manifest.is_autoscaler() => !has_target,
+            _ => !has(manifest, "/spec/selector"),
+        };
+        let file = || manifest.file()?.canonicalize().ok();
+        is_partial || file().is_some_and(|file| self.patch_files.contains(&file))
     }
 
     /// Returns an autoscaler's target, if it is among the manifests and its resources are known.
@@ -54,16 +83,19 @@ impl<'a> Bases<'a> {
     }
 }
 
-fn name(manifest: &Manifest) -> [&str; 2] {
-    [manifest.kind(), manifest.name()]
+fn has(manifest: &Manifest, pointer: &str) -> bool {
+    manifest.object.pointer(pointer).is_some()
 }
 
-/// Returns whether an autoscaler or a workload has the fields that only a patch may omit.
-pub(super) fn is_complete(manifest: &Manifest) -> bool {
-    let has = |pointer: &str| manifest.object.pointer(pointer).is_some();
-    match manifest.kind() {
-        HPA => has("/spec/scaleTargetRef") && (has("/spec/scaleTargetRef/kind") || has("/spec/maxReplicas")),
-        _ if manifest.is_autoscaler() => has("/spec/scaleTargetRef"),
-        _ => has("/spec/selector"),
-    }
+/// Returns the files of a kustomization's patches.
+fn listed_patches(manifest: &Manifest) -> Vec<PathBuf> {
+    let Some(directory) = manifest.directory() else {
+        return Vec::new();
+    };
+    let lists = ["patches", "patchesStrategicMerge"].map(|field| manifest.object[field].as_array());
+    let entries = lists.into_iter().flatten().flatten();
+    let paths = entries.filter_map(|entry| entry.as_str().or(entry["path"].as_str()));
+    paths
+        .filter_map(|path| directory.join(path).canonicalize().ok())
+        .collect()
 }

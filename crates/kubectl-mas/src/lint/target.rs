@@ -51,10 +51,7 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
             as_value("the query returns an average or a ratio, and averageValue divides it by the replicas again")
                 .only_if("it is an average over this workload's pods, and not over copies of one total")
         }
-        TargetKind::AverageValue
-            if metric.resource().is_some_and(|(name, _)| name == "memory")
-                && target.amount().as_f64() < LEAST_MEMORY =>
-        {
+        TargetKind::AverageValue if metric.is_memory() && target.amount().as_f64() < LEAST_MEMORY => {
             let written = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
             let message = format!("a memory target value of {written} is less than 1Mi, so every pod exceeds it");
             let better = written

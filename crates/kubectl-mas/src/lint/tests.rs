@@ -157,12 +157,10 @@ async fn kustomize_patch_is_checked_only_for_the_fields_that_it_has() {
 }
 
 #[tokio::test]
-async fn metric_autoscaler_without_a_target_is_a_patch_only_beside_its_base_or_a_kustomization() {
+async fn metric_autoscaler_without_a_target_is_a_patch_beside_its_base() {
     let patch = WEB.split("  scaleTargetRef").next().unwrap().to_owned() + "  minReplicas: 20\n";
     assert!(!linted(&patch).await.is_empty());
-    for other in [valid(), "kind: Kustomization".to_owned()] {
-        assert_eq!(linted(&format!("{patch}---\n{other}")).await, [""; 0]);
-    }
+    assert_eq!(linted(&format!("{patch}---\n{}", valid())).await, [""; 0]);
 }
 
 #[rstest]

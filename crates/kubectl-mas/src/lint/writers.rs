@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use autoscaler_api::KIND;
 
 use super::finding::{Finding, Mistake, Rule};
-use super::patches::is_complete;
+use super::patches::Bases;
 use crate::manifest::Manifest;
 
 pub(super) const HAND_OVER: &str = "do not just delete the field, because the next apply would set 1 replica. With plain kubectl \
@@ -13,8 +13,8 @@ pub(super) const HAND_OVER: &str = "do not just delete the field, because the ne
     Helm, Flux and Argo CD, follow docs/guide/gitops.md";
 
 /// Returns each finding with the autoscaler that it concerns.
-pub(super) fn findings(manifests: &[Manifest]) -> Vec<(&Manifest, Finding)> {
-    let is_writer = |it: &&Manifest| it.is_autoscaler() && it.acts() && is_complete(it);
+pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<(&'a Manifest, Finding)> {
+    let is_writer = |it: &&Manifest| it.is_autoscaler() && it.acts() && !bases.is_patch(it);
     let mut writers: Vec<&Manifest> = manifests.iter().filter(is_writer).collect();
     // Sort as the operator does in a conflict: HPAs and `ScaledObject`s take precedence over a `MetricAutoscaler`, and
     // older objects over newer ones.

@@ -32,12 +32,10 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
     if outcome.follows_a_queue {
         sentences.push("A MetricAutoscaler with spec.queue computes the workers that the jobs need.".to_owned());
     }
-    match (&outcome.bounds_change, &outcome.trust) {
-        (Some(change), _) => sentences.push(format!("{change}, but the replay uses today's value throughout.")),
-        (None, Some(trust)) if !trust.trusted => {
-            sentences.push("The replay does not match the recorded replicas, so treat it with caution.".to_owned());
-        }
-        (None, _) => {}
+    if let Some(change) = &outcome.bounds_change {
+        sentences.push(format!("{change}, but the replay uses today's value throughout."));
+    } else if outcome.trust.as_ref().is_some_and(|trust| !trust.trusted) {
+        sentences.push("The replay does not match the recorded replicas, so treat it with caution.".to_owned());
     }
     if present.minutes_without_data >= 0.01 * present.minutes {
         sentences.push(format!(
@@ -52,11 +50,14 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
 fn action(outcome: &Outcome) -> Option<String> {
     let Diagnosis {
         problem,
-        change,
+        changes,
         suggestion,
         ..
     } = &outcome.diagnosis;
-    if let (Some(suggestion), None) = (suggestion, &outcome.no_saving) {
+    let change = changes.join(", ");
+    if outcome.no_saving.is_none()
+        && let Some(suggestion) = suggestion
+    {
         return Some(format!(
             "What to change: {change}. That {}.",
             effect(suggestion, outcome)

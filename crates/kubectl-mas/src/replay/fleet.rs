@@ -4,6 +4,7 @@
 mod csv;
 mod html;
 mod prices;
+mod report;
 mod row;
 mod table;
 mod totals;
@@ -16,12 +17,11 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, stream};
-use jiff::Timestamp;
-use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
 
 pub(super) use self::prices::Prices;
+use self::report::Fleet;
 use self::row::{Replay, Row};
 use self::totals::Totals;
 use super::choose::{Choice, Workloads, precedence};
@@ -32,24 +32,6 @@ use crate::manifest::Manifest;
 use crate::selection::{Name, listed};
 use crate::text::duration;
 use crate::{CommandOutput, formatted};
-
-/// The result, as `-o json` prints it.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Fleet {
-    /// The cluster's name in the kubeconfig, unless the autoscalers come from files.
-    cluster: Option<String>,
-    prometheus: String,
-    since: Timestamp,
-    until: Timestamp,
-    prices: Prices,
-    totals: Totals,
-    namespaces: Vec<Totals>,
-    /// The rows: risks first, then the largest savings, then healthy autoscalers, and last those without a replay.
-    autoscalers: Vec<Row>,
-    #[serde(skip)]
-    suggests: bool,
-}
 
 pub(super) async fn run(
     replayer: &Replayer<'_>,
@@ -112,7 +94,8 @@ async fn rows(replayer: &Replayer<'_>, workloads: &Workloads<'_>, selected: &[&M
     let finished = Cell::new(0);
     let gather = async |(manifest, number): (&&Manifest, usize)| {
         let left = time_left(began, finished.get(), selected.len());
-        let (name, namespace) = (Name::of(manifest), manifest.identity()[0]);
+        let name = Name::of(manifest);
+        let [namespace, ..] = manifest.identity();
         progress::say(&format!(
             "[{number}/{}] replaying {name} in {namespace}{left}",
             selected.len()
@@ -161,7 +144,7 @@ async fn evaluate(replayer: &Replayer<'_>, gathered: Result<Gathered>) -> Result
     let has_page = replayer.arguments.html.is_some();
     let replay = move || {
         let outcome = Outcome::new(&choice, &timeline, &loads, suggests)?;
-        let mut replay = Replay::new(&outcome, prices);
+        let mut replay = Replay::new(&outcome, prices, suggests);
         if has_page {
             replay.section = html::section(&outcome, &timeline)?;
         }

@@ -7,8 +7,7 @@ use autoscaler_core::forecast::{Forecast, Forecaster, Minutes, NoForecast};
 use jiff::Timestamp;
 
 use super::grid::Grid;
-use super::simulate::reading;
-use super::timeline::{Loads, Sample, Timeline};
+use super::timeline::{Loads, Sample, Timeline, reading};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::score::Score;
 use super::suggest::{self, Found, Knobs, is_less_overloaded, is_worth_suggesting};
-use super::trial::{Data, Suggestion, Variant};
+use super::trial::{Data, Suggestion, Variant, WithForecast};
 use crate::setting::Setting;
 
 /// The maximum number of suggestions that are shown.
@@ -114,18 +114,18 @@ fn best<'a>(suggestions: impl IntoIterator<Item = &'a Suggestion>) -> Option<&'a
 /// Returns the searches to run: one with the forecast as the spec has it, and if possible one with the opposite.
 /// Otherwise also returns why the search cannot add a forecast.
 fn variants(data: Data<'_>, split: usize) -> Result<(Vec<Variant>, Option<&'static str>)> {
-    let mut variants = vec![data.variant(Vec::new(), false)?];
+    let mut variants = vec![data.variant(Vec::new())?];
     let off = Setting::new("forecast", "null");
     if data.choice.settings.iter().any(|given| given.overlaps(&off)) {
         return Ok((variants, None));
     }
     if data.choice.base().spec.forecast.is_some() {
-        variants.push(data.variant(vec![off], false)?);
+        variants.push(data.variant(vec![off])?);
         return Ok((variants, None));
     }
     match data.with_forecast(split)? {
-        Ok(variant) => variants.push(variant),
-        Err(why) => return Ok((variants, Some(why))),
+        WithForecast::Possible(variant) => variants.push(variant),
+        WithForecast::Impossible(why) => return Ok((variants, Some(why))),
     }
     Ok((variants, None))
 }

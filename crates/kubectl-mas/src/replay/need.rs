@@ -4,8 +4,7 @@
 use autoscaler_core::ratio::Ratio;
 use autoscaler_core::{Policy, Quantity, Replicas, Target, TargetKind, WhenMissing};
 
-use super::simulate::reading;
-use super::timeline::{Loads, Sample, Timeline};
+use super::timeline::{Loads, Sample, Timeline, reading};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Need {

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
-use super::diagnosis::{Diagnosis, find_risk};
+use super::diagnosis::{Diagnosis, remedies, risks};
 use super::forecasts::{first_step, forecasts};
 use super::holdout::Search;
 use super::need::{Need, needs};
@@ -118,6 +118,7 @@ impl Outcome {
         let data = Data {
             choice,
             loads: last,
+            present_loads: &loads[0],
             timeline,
             needs: &needs,
             present: &present.replica_counts,
@@ -126,7 +127,9 @@ impl Outcome {
             present: &changed.as_ref().unwrap_or(&present).replica_counts,
             ..data
         };
-        let risk = find_risk(own);
+        let load_needs = risks::load_needs(own);
+        let load = load_needs.as_deref().map(|needs| Data { needs, ..own });
+        let risk = risks::find(own, load);
         let no_saving = choice.why_no_saving();
         let mut search = None;
         if suggests && no_saving.is_none() {
@@ -137,7 +140,10 @@ impl Outcome {
                 Err(error) => return Err(error),
             }
         }
-        let diagnosis = Diagnosis::complete(risk, own, search.as_ref())?;
+        let diagnosis = match risk {
+            Some(risk) => remedies::for_risk(risk, load.unwrap_or(own), search.as_ref())?,
+            None => remedies::without_risk(own, search.as_ref())?,
+        };
         let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {
             present_autoscaler: Identity::new(&choice.present),

@@ -64,7 +64,8 @@ fn fragment(named: &Autoscaler, old: &Value, new: &Value) -> String {
             json_patch::merge(trigger, &changed);
         }
     }
-    let metadata = json!({"name": named.name, "namespace": named.namespace});
+    // The namespace is left out, because a kustomization often sets it only after its patches.
+    let metadata = json!({"name": named.name});
     comment.to_owned() + &yaml(&json!({"apiVersion": version, "kind": named.kind, "metadata": metadata, "spec": spec}))
 }
 

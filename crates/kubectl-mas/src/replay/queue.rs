@@ -4,8 +4,7 @@ use autoscaler_core::queue::QueuePolicy;
 use autoscaler_core::{Details, MetricPolicy, MetricReading, Reading, Replicas};
 use jiff::SignedDuration;
 
-use super::simulate::reading;
-use super::timeline::{Load, Record, Sample, Sharing};
+use super::timeline::{Load, Record, Sample, Sharing, reading};
 
 /// Returns the slots at each step. `parts` has the name and the results of each query, beginning with `waiting`.
 pub(super) fn slots(

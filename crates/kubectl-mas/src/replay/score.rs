@@ -91,6 +91,11 @@ impl Score {
         score
     }
 
+    /// Returns whether there are more than a few flaps, and about two for each hour of a working day.
+    pub(super) fn is_flapping(&self) -> bool {
+        f64::from(self.flaps) >= (15.0 * self.minutes / (24.0 * 60.0)).max(4.0)
+    }
+
     /// Returns whether the data lacks more than a few hours of a week.
     pub(super) fn is_under_a_week(&self) -> bool {
         self.minutes - self.minutes_without_data < 6.75 * 24.0 * 60.0

@@ -6,15 +6,15 @@ use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::policy::Source;
 use autoscaler_core::schedule::Schedules;
 use autoscaler_core::{
-    Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, Inputs, MetricPolicy, MetricReading,
-    Observation, PartialCause, Quantity, Reading, Replicas, Standing,
+    Change, ChangeCause, Details, History, Inputs, MetricPolicy, MetricReading, Observation, Quantity, Reading,
+    Replicas, Standing,
 };
 use jiff::Timestamp;
 
 use super::forecasts::Forecasts;
 use super::need::Need;
 use super::skip::Skipper;
-use super::timeline::{CAP, Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
+use super::timeline::{CAP, Load, Loads, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline, reading};
 use crate::autoscaler::Autoscaler;
 
 /// The maximum number of replicas in a replay. The limit exists because a replay keeps one object in memory for each
@@ -270,31 +270,5 @@ impl<'a> World<'a> {
                 }
             }
         }
-    }
-}
-
-/// Converts a sample to a reading. A replay cannot probe past data. So after a gap, a query with a range is assumed to
-/// return too low a value until its range is full of samples again (R2).
-pub(super) fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl Fn() -> bool) -> Reading {
-    let evidence = if has_range {
-        Evidence::Unprobeable
-    } else {
-        Evidence::Probed
-    };
-    match sample {
-        Sample::Number(value) => Reading::Fresh { value, evidence },
-        Sample::Partial(value) => Reading::Partial {
-            value,
-            cause: PartialCause::Warning { evidence },
-        },
-        Sample::NotANumber => Reading::NotANumber {
-            source_proven: is_absence_reliable(),
-        },
-        Sample::Infinite => Reading::NotANumber { source_proven: false },
-        Sample::Missing => Reading::Missing {
-            source_proven: is_absence_reliable(),
-        },
-        Sample::Unknown => Reading::Failed(Failure::of(FailureClass::Unavailable)),
-        Sample::Several => Reading::TooMany { series: 2, pod: None },
     }
 }

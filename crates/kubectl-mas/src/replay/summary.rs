@@ -227,7 +227,9 @@ fn edit_blocks(suggestion: &Suggestion, outcome: &Outcome) -> Vec<Block> {
         format!("Apply this beside the {kind}. It is a dry run, which only reports what it would do:")
     });
     let mut blocks = vec![Block::Text(sentences.join(" ")), Block::Yaml(suggestion.yaml.clone())];
-    if let (Some(command), true) = (&suggestion.command, suggestion.patches_original) {
+    if suggestion.patches_original
+        && let Some(command) = &suggestion.command
+    {
         blocks.push(Block::Text("Or, if no GitOps tool would undo it:".to_owned()));
         blocks.push(Block::Command(command.clone()));
     }

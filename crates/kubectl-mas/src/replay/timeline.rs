@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use autoscaler_core::{Quantity, Seconds};
+use autoscaler_core::{Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Seconds};
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
@@ -138,6 +138,11 @@ impl Sample {
 }
 
 impl Timeline {
+    /// Returns the length of the scored period.
+    pub(super) fn minutes(&self) -> f64 {
+        self.grid.minutes(to_f64(self.counted.len()))
+    }
+
     pub(super) fn recorded(&self, step: usize) -> Option<ReplicaCount> {
         self.record.as_ref()?.replica_counts[step]
     }
@@ -165,4 +170,30 @@ pub(super) fn changes(
         ))
     };
     steps.filter_map(change).filter(|(_, from, to)| from != to)
+}
+
+/// Converts a sample to a reading. A replay cannot probe past data. So after a gap, a query with a range is assumed to
+/// return too low a value until its range is full of samples again (R2).
+pub(super) fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl Fn() -> bool) -> Reading {
+    let evidence = if has_range {
+        Evidence::Unprobeable
+    } else {
+        Evidence::Probed
+    };
+    match sample {
+        Sample::Number(value) => Reading::Fresh { value, evidence },
+        Sample::Partial(value) => Reading::Partial {
+            value,
+            cause: PartialCause::Warning { evidence },
+        },
+        Sample::NotANumber => Reading::NotANumber {
+            source_proven: is_absence_reliable(),
+        },
+        Sample::Infinite => Reading::NotANumber { source_proven: false },
+        Sample::Missing => Reading::Missing {
+            source_proven: is_absence_reliable(),
+        },
+        Sample::Unknown => Reading::Failed(Failure::of(FailureClass::Unavailable)),
+        Sample::Several => Reading::TooMany { series: 2, pod: None },
+    }
 }

@@ -13,7 +13,7 @@ use super::need::Need;
 use super::score::Score;
 use super::simulate::Simulation;
 use super::timeline::{Loads, ReplicaCounts, Timeline};
-use super::{change, patch, totals};
+use super::{change, patch, total_load};
 use crate::autoscaler::Autoscaler;
 use crate::convert::SCALED_OBJECT;
 use crate::metric::Metric;
@@ -57,6 +57,8 @@ pub(super) struct Suggestion {
 pub(super) struct Data<'a> {
     pub(super) choice: &'a Choice,
     pub(super) loads: &'a Loads,
+    /// The loads of the autoscaler that scales now, from which the needs follow.
+    pub(super) present_loads: &'a Loads,
     pub(super) timeline: &'a Timeline,
     pub(super) needs: &'a [Option<Need>],
     /// The replay to compare with.
@@ -71,6 +73,12 @@ pub(super) struct Variant {
     as_totals: bool,
     loads: Loads,
     forecasts: Forecasts,
+}
+
+pub(super) enum WithForecast {
+    Possible(Variant),
+    /// The reason why a forecast cannot be judged.
+    Impossible(&'static str),
 }
 
 impl Suggestion {
@@ -92,13 +100,23 @@ impl Data<'_> {
         Score::new(self.present, self.needs, bounds, self.timeline, steps)
     }
 
-    pub(super) fn variant(self, fixed: Vec<Setting>, as_totals: bool) -> Result<Variant> {
+    /// Scores some replica counts on the whole period, within the bounds of the named autoscaler.
+    pub(super) fn score(self, counts: &ReplicaCounts) -> Score {
+        let bounds = self.choice.base().policy.bounds;
+        Score::new(counts, self.needs, bounds, self.timeline, self.timeline.counted.clone())
+    }
+
+    pub(super) fn variant(self, fixed: Vec<Setting>) -> Result<Variant> {
+        self.new_variant(fixed, false)
+    }
+
+    fn new_variant(self, fixed: Vec<Setting>, as_totals: bool) -> Result<Variant> {
         let base = self.choice.base();
         let mut variant = Variant {
             fixed,
             as_totals,
             loads: if as_totals {
-                totals::loads(base, self.loads, self.timeline.grid)
+                total_load::loads(base, self.loads, self.timeline.grid)
             } else {
                 self.loads.clone()
             },
@@ -108,22 +126,26 @@ impl Data<'_> {
         Ok(variant)
     }
 
-    /// Returns the variant that adds a forecast, or the reason why one cannot be judged on the steps before `end`.
-    pub(super) fn with_forecast(self, end: usize) -> Result<Result<Variant, &'static str>> {
+    /// Returns the variant that adds a forecast, if the steps before `end` suffice to judge it.
+    pub(super) fn with_forecast(self, end: usize) -> Result<WithForecast> {
         let metrics = self.choice.base().metrics.iter();
         let suitable: Vec<&Metric> = metrics.filter(|it| it.is_total_load()).collect();
         if suitable.is_empty() {
-            return Ok(Err("no metric is a total load, such as a request rate or CPU"));
+            return Ok(WithForecast::Impossible(
+                "no metric is a total load, such as a request rate or CPU",
+            ));
         }
         let seconds = self.timeline.ready_after.as_secs().min(MAX_READY_AFTER_SECONDS.into());
         let on = Setting::new("forecast.readyAfterSeconds", seconds);
-        let variant = self.variant(vec![on], suitable.iter().all(|metric| !metric.supports_forecast))?;
+        let variant = self.new_variant(vec![on], suitable.iter().all(|metric| !metric.supports_forecast))?;
         let first = forecasts::first_step(&variant.forecasts);
         let first = first.map_or(end, |first| first.clamp(self.timeline.counted.start, end));
         if self.present_score(first..end).minutes < SHORTEST_FORECAST {
-            return Ok(Err("the replay has less than about five days of data"));
+            return Ok(WithForecast::Impossible(
+                "the replay has less than about five days of data",
+            ));
         }
-        Ok(Ok(variant))
+        Ok(WithForecast::Possible(variant))
     }
 
     /// Returns the steps before `end` on which a variant is judged. They leave out the days before a new forecast has
@@ -160,7 +182,7 @@ impl Data<'_> {
             tried.object["spec"]["intervalSeconds"] = tried.spec.interval_seconds.into();
         }
         if variant.as_totals {
-            totals::write_queries(&mut tried, &self.timeline.total_queries);
+            total_load::write_queries(&mut tried, &self.timeline.total_queries);
         }
         let settings = [&self.choice.settings, &variant.fixed, settings].concat();
         let mut edit = patch::edit(named, &settings, &tried.object);
@@ -206,7 +228,7 @@ impl Variant {
     fn apply(&self, base: &Autoscaler, settings: &[Setting]) -> Result<Autoscaler> {
         let mut changed = base.with(&[&self.fixed, settings].concat())?;
         if self.as_totals {
-            totals::read_as_totals(&mut changed);
+            total_load::read_as_totals(&mut changed);
         }
         Ok(changed)
     }

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use autoscaler_api::convert::Calendar;
-use autoscaler_core::policy::Source;
-use jiff::SignedDuration;
 
 use super::{Diagnosis, Problem, Severity};
 use crate::metric::Metric;
 use crate::replay::need::{Need, needs};
 use crate::replay::score::Score;
-use crate::replay::timeline::{ReplicaCounts, changes, to_f64};
+use crate::replay::timeline::{CAP, ReplicaCounts, changes, to_f64};
 use crate::replay::trial::Data;
 use crate::setting::Setting;
 use crate::text::{duration, percent};
@@ -24,19 +22,30 @@ const CLEAR_OVERLOAD: f64 = 120.0;
 /// The room that a new maximum leaves above the highest load.
 const HEADROOM: f64 = 1.2;
 
-/// Returns the most serious risk, if there is one.
-pub(in crate::replay) fn find(data: Data<'_>) -> Option<Diagnosis> {
-    let is_held_by_memory = is_held_by_memory(data);
-    // Memory that never falls exceeds any maximum, so only the other metrics show a shortage.
-    let others = is_held_by_memory.then(|| needs_of(data, |source| source != Source::Memory));
-    let data = Data {
-        needs: others.as_deref().unwrap_or(data.needs),
-        ..data
+/// Returns the needs of the metrics that show the load, if there are any. Memory does not, because it may never fall.
+pub(in crate::replay) fn load_needs(data: Data<'_>) -> Option<Vec<Option<Need>>> {
+    let shows_load = |metric: &Metric| !metric.depends_on_replicas() && !metric.is_memory() && !metric.is_a_schedule();
+    let has_load = data.choice.present.metrics.iter().any(shows_load);
+    has_load.then(|| needs_of(data, shows_load))
+}
+
+/// Returns the most serious risk, if there is one. `load` is the data with the [`load_needs`].
+pub(in crate::replay) fn find(data: Data<'_>, load: Option<Data<'_>>) -> Option<Diagnosis> {
+    let memory = held_by_memory(data);
+    // Memory that never falls exceeds any maximum.
+    let by_any_metric = if memory.is_none() {
+        limited_by_any_metric(data)
+    } else {
+        None
     };
-    limited(data)
-        .or_else(|| late(data))
-        .or_else(|| flapping(data))
-        .or_else(|| is_held_by_memory.then(|| held_by_memory(data)))
+    let risks = [
+        load.and_then(limited),
+        by_any_metric,
+        load.and_then(late),
+        flapping(data),
+        memory,
+    ];
+    risks.into_iter().flatten().min_by_key(|risk| risk.severity)
 }
 
 /// Returns the recorded replica counts if they belong to this autoscaler, and else the replayed ones.
@@ -47,116 +56,118 @@ fn real_counts(data: Data<'_>) -> &ReplicaCounts {
     }
 }
 
-fn score(data: Data<'_>, counts: &ReplicaCounts) -> Score {
-    let bounds = data.choice.base().policy.bounds;
-    Score::new(counts, data.needs, bounds, data.timeline, data.timeline.counted.clone())
-}
-
-fn needs_of(data: Data<'_>, includes: impl Fn(Source) -> bool) -> Vec<Option<Need>> {
-    let mut policy = data.choice.present.policy.clone();
-    policy
+fn needs_of(data: Data<'_>, includes: impl Fn(&Metric) -> bool) -> Vec<Option<Need>> {
+    let present = &data.choice.present;
+    let mut policy = present.policy.clone();
+    policy.metrics = present
         .metrics
-        .retain(|it| it.target.is_some_and(|target| includes(target.source())));
-    needs(&policy, data.loads, data.timeline)
+        .iter()
+        .filter(|it| includes(it))
+        .map(|it| it.policy.clone())
+        .collect();
+    needs(&policy, data.present_loads, data.timeline)
 }
 
-fn limited(data: Data<'_>) -> Option<Diagnosis> {
+/// Returns how serious it is that something happened for some minutes. The shares of the time are those from which it
+/// is a warning, and critical.
+fn severity(data: Data<'_>, minutes: f64, [warning, critical]: [f64; 2]) -> Option<Severity> {
+    let share = minutes / data.timeline.minutes();
+    if minutes < FEW_MINUTES || share < warning {
+        return None;
+    }
+    Some(if share < critical {
+        Severity::Warning
+    } else {
+        Severity::Critical
+    })
+}
+
+fn limited(load: Data<'_>) -> Option<Diagnosis> {
     let Score {
         minutes,
         minutes_beyond_maximum: beyond,
         ..
-    } = score(data, data.present);
-    let is_load = data.choice.why_no_saving().is_none();
-    // Every burst of jobs makes a queue's length ask for more than the maximum for a moment.
-    let (least, critical) = if is_load { (0.002, 0.01) } else { (0.1, 0.25) };
-    if beyond < FEW_MINUTES.max(least * minutes) {
-        return None;
-    }
-    let severity = if beyond >= critical * minutes {
-        Severity::Critical
-    } else {
-        Severity::Warning
-    };
+    } = load.score(load.present);
+    let severity = severity(load, beyond, [0.002, 0.01])?;
+    let max = load.choice.base().policy.bounds.max();
+    let most = highest_load(load);
+    let finding = format!(
+        "The load needed up to {} replicas, and more than the maximum of {max} for {} of the time.",
+        most.ceil(),
+        percent(beyond, minutes)
+    );
+    let higher = (most * HEADROOM).ceil().max(f64::from(max.get()) + 1.0);
+    Some(Diagnosis {
+        solution: vec![Setting::new("maxReplicas", higher)],
+        ..Diagnosis::new(severity, Problem::LimitedByMaximum, finding)
+    })
+}
+
+/// Needs more evidence than [`limited`], because every burst of jobs makes a queue's length ask for more than the
+/// maximum. Such a metric does not show how many replicas would suffice either.
+fn limited_by_any_metric(data: Data<'_>) -> Option<Diagnosis> {
+    let Score {
+        minutes,
+        minutes_beyond_maximum: beyond,
+        ..
+    } = data.score(data.present);
+    let severity = severity(data, beyond, [0.1, 0.25])?;
     let max = data.choice.base().policy.bounds.max();
-    let share = percent(beyond, minutes);
-    let finding = if is_load {
-        let most = highest_load(data).ceil();
-        format!("The load needed more than its maximum of {max} replicas for {share} of the time, and up to {most}.")
-    } else {
-        format!("Its metric asked for more than its maximum of {max} replicas for {share} of the time.")
-    };
-    Some(Diagnosis::new(severity, Problem::LimitedByMaximum, finding).or_change("raise maxReplicas"))
+    let finding = format!(
+        "A metric asked for more than the maximum of {max} for {} of the time.",
+        percent(beyond, minutes)
+    );
+    Some(Diagnosis {
+        solution: vec![Setting::new("maxReplicas", max.get().saturating_mul(2))],
+        ..Diagnosis::new(severity, Problem::LimitedByMaximum, finding)
+    })
 }
 
 /// Returns the replicas that the load needed at the target value, apart from the highest thousandth of the time.
-fn highest_load(data: Data<'_>) -> f64 {
-    let needs = data.needs[data.timeline.counted.clone()].iter().flatten();
-    let mut loads: Vec<f64> = needs.map(|need| need.at_target(data.timeline)).collect();
+fn highest_load(load: Data<'_>) -> f64 {
+    let needs = load.needs[load.timeline.counted.clone()].iter().flatten();
+    let mut loads: Vec<f64> = needs.map(|need| need.at_target(load.timeline)).collect();
     loads.sort_unstable_by(|one, other| other.total_cmp(one));
     loads.get(loads.len() / 1_000).copied().unwrap_or_default()
 }
 
-/// Returns a maximum that suffices for the load. Doubles the present one if the metric does not show the load.
-pub(super) fn higher_maximum(data: Data<'_>) -> Setting {
-    let max = f64::from(data.choice.base().policy.bounds.max().get());
-    let higher = match data.choice.why_no_saving() {
-        None => (highest_load(data) * HEADROOM).ceil().max(max + 1.0),
-        Some(_) => 2.0 * max,
-    };
-    Setting::new("maxReplicas", higher)
+fn late(load: Data<'_>) -> Option<Diagnosis> {
+    let steps = late_steps(load);
+    let minutes = load.timeline.grid.minutes(to_f64(steps.len()));
+    let severity = severity(load, minutes, [0.02, 0.1]);
+    if let Some(rise) = repeated_rise(load, &steps) {
+        let diagnosis = Diagnosis::new(severity.unwrap_or(Severity::Warning), Problem::LateForRise, rise);
+        return Some(diagnosis.with_advice("schedule a higher minimum before the rise"));
+    }
+    let share = percent(minutes, load.timeline.minutes());
+    let mut finding = format!("The load rose faster than pods became Ready for {share} of the time.");
+    if load.timeline.minutes() < 3.0 * DAY_IN_MINUTES {
+        finding.push_str(" Three days of data would show whether that repeats daily.");
+    }
+    let advice = "check behavior.scaleUp, and how long pods take to start";
+    Some(Diagnosis::new(severity?, Problem::Overloaded, finding).with_advice(advice))
 }
 
-fn late(data: Data<'_>) -> Option<Diagnosis> {
-    if data.choice.why_no_saving().is_some() {
-        return None;
-    }
-    let grid = data.timeline.grid;
-    let steps = late_steps(data);
-    let late_minutes = grid.minutes(to_f64(steps.len()));
-    let minutes = grid.minutes(to_f64(data.timeline.counted.len()));
-    let severity = if late_minutes >= 0.1 * minutes {
-        Severity::Critical
-    } else {
-        Severity::Warning
-    };
-    if let Some(rise) = repeated_rise(data, &steps) {
-        return Some(
-            Diagnosis::new(severity, Problem::LateForRise, rise).or_change("schedule a higher minimum before the rise"),
-        );
-    }
-    if late_minutes < FEW_MINUTES.max(0.02 * minutes) {
-        return None;
-    }
-    let share = percent(late_minutes, minutes);
-    let finding =
-        format!("The load rose faster than pods became Ready for {share} of the time, at no fixed time of day.");
-    Some(
-        Diagnosis::new(severity, Problem::Overloaded, finding)
-            .or_change("raise minReplicas, or make pods start faster"),
-    )
-}
-
-/// Returns the clearly overloaded steps at which more pods are about to come. At the others, a maximum or a cap holds
-/// the replica count, or a schedule does so on purpose.
-fn late_steps(data: Data<'_>) -> Vec<usize> {
-    let soon = data.timeline.grid.steps_in(SignedDuration::from_mins(5));
-    let base = data.choice.base();
+/// Returns the clearly overloaded steps at which no maximum or cap prevents a scale-up.
+fn late_steps(load: Data<'_>) -> Vec<usize> {
+    let base = load.choice.base();
     let schedules = Calendar::new(&base.spec).schedules;
-    let is_held = |step: usize, replicas: u32| {
-        let scheduled = schedules.at(data.timeline.grid.time(step));
-        scheduled.is_off() || replicas >= scheduled.effective_bounds(base.policy.bounds).1.get()
+    let is_held = |step: usize, ready: u32| {
+        let scheduled = schedules.at(load.timeline.grid.time(step));
+        let cap = load.loads.get(CAP).and_then(|caps| caps.totals[step].number());
+        scheduled.is_off()
+            || ready >= scheduled.effective_bounds(base.policy.bounds).1.get()
+            || cap.is_some_and(|cap| f64::from(ready) + 1.0 > cap.as_f64())
     };
     let is_late = |step: &usize| {
-        let (Some(need), Some(count)) = (data.needs[*step], data.present[*step]) else {
+        let (Some(need), Some(count)) = (load.needs[*step], load.present[*step]) else {
             return false;
         };
-        let mut coming = data.present[*step..].iter().take(soon).flatten();
         need.replicas > count.ready
-            && 100.0 * need.at_target(data.timeline) > CLEAR_OVERLOAD * f64::from(count.ready)
-            && coming.any(|later| later.replicas > count.ready)
+            && 100.0 * need.at_target(load.timeline) > CLEAR_OVERLOAD * f64::from(count.ready)
             && !is_held(*step, count.ready)
     };
-    data.timeline.counted.clone().filter(is_late).collect()
+    load.timeline.counted.clone().filter(is_late).collect()
 }
 
 /// Describes the hour of the day in which pods were late on at least three days, and on a third of all days. That hour
@@ -164,7 +175,7 @@ fn late_steps(data: Data<'_>) -> Vec<usize> {
 fn repeated_rise(data: Data<'_>, late_steps: &[usize]) -> Option<String> {
     const DAY: i64 = 86_400;
     let grid = data.timeline.grid;
-    let all_days = (grid.minutes(to_f64(data.timeline.counted.len())) / DAY_IN_MINUTES).round();
+    let all_days = (data.timeline.minutes() / DAY_IN_MINUTES).round();
     let late_days = |hour_start: i64| {
         let mut days = BTreeMap::<i64, Vec<usize>>::new();
         for step in late_steps {
@@ -190,11 +201,6 @@ fn repeated_rise(data: Data<'_>, late_steps: &[usize]) -> Option<String> {
     ))
 }
 
-/// Returns whether a score has a flap an hour on average, and more than a few.
-pub(super) fn is_flapping(score: &Score) -> bool {
-    f64::from(score.flaps) >= (score.minutes / 60.0).max(4.0)
-}
-
 fn flapping(data: Data<'_>) -> Option<Diagnosis> {
     let is_queue = data.choice.base().metrics.iter().any(Metric::is_a_queue);
     // Only the record shows how a metric reacted to the replicas.
@@ -203,8 +209,8 @@ fn flapping(data: Data<'_>) -> Option<Diagnosis> {
     } else {
         data.present
     };
-    let score = score(data, counts);
-    if !is_flapping(&score) {
+    let score = data.score(counts);
+    if !score.is_flapping() {
         return None;
     }
     let flaps = format!(
@@ -214,46 +220,54 @@ fn flapping(data: Data<'_>) -> Option<Diagnosis> {
     );
     Some(if is_queue {
         let finding = format!("It follows the length of a queue, and {flaps}.");
-        Diagnosis::new(Severity::Warning, Problem::OscillatingQueue, finding).or_change("queue length → spec.queue")
+        Diagnosis::new(Severity::Warning, Problem::OscillatingQueue, finding).with_advice("queue length → spec.queue")
     } else {
         Diagnosis::new(Severity::Warning, Problem::Flapping, format!("It {flaps}."))
-            .or_change("average the metric over a longer range")
+            .with_advice("average the metric over a longer range")
     })
 }
 
-/// Returns whether the replica count never fell for a day or longer, while memory alone kept it above the minimum.
-fn is_held_by_memory(data: Data<'_>) -> bool {
-    let policy = &data.choice.base().policy;
+/// Finds a memory target that kept the replica count above the minimum for most of a day or longer, with less than one
+/// scale-down in three days.
+fn held_by_memory(data: Data<'_>) -> Option<Diagnosis> {
+    let base = data.choice.base();
     let counted = data.timeline.counted.clone();
     let counts = real_counts(data);
-    if data.timeline.grid.minutes(to_f64(counted.len())) < 0.99 * DAY_IN_MINUTES
-        || changes(counts, counted.clone()).any(|(_, from, to)| to < from)
-    {
-        return false;
+    let days = data.timeline.minutes() / DAY_IN_MINUTES;
+    let scale_downs = changes(counts, counted.clone())
+        .filter(|(_, from, to)| to < from)
+        .count();
+    if days < 0.99 || to_f64(scale_downs) > days / 3.0 {
+        return None;
     }
-    let memory = needs_of(data, |source| source == Source::Memory);
+    let memory = needs_of(data, Metric::is_memory);
     let holds = |step: &usize| {
         let (Some(need), Some(count)) = (memory[*step], counts[*step]) else {
             return false;
         };
         let replicas = f64::from(count.replicas);
-        let least = (replicas - 1.0).min(replicas * (1.0 - policy.scale_down.tolerance.as_f64()));
-        count.replicas > policy.bounds.min().get() && need.at_target(data.timeline) > least
+        let least = (replicas - 1.0).min(replicas * (1.0 - base.policy.scale_down.tolerance.as_f64()));
+        count.replicas > base.policy.bounds.min().get() && need.at_target(data.timeline) > least
     };
-    2 * counted.clone().filter(holds).count() > counted.len()
-}
-
-fn held_by_memory(data: Data<'_>) -> Diagnosis {
-    let minutes = data.timeline.grid.minutes(to_f64(data.timeline.counted.len()));
+    if 2 * counted.clone().filter(holds).count() <= counted.len() {
+        return None;
+    }
+    let score = data.score(counts);
     let finding = format!(
-        "It never scaled down in {}, because the memory of its pods stayed near or above the target value.",
-        duration(minutes)
+        "It {} scaled down in {}, because the memory of its pods stayed near or above the target value.",
+        if scale_downs == 0 { "never" } else { "hardly" },
+        duration(score.minutes)
     );
-    let has_others = data.choice.base().metrics.len() > 1;
-    let change = if has_others {
+    // At its maximum, the autoscaler cannot react to any load.
+    let severity = if score.minutes_at_maximum > score.minutes / 2.0 {
+        Severity::Warning
+    } else {
+        Severity::Saving
+    };
+    let advice = if base.metrics.len() > 1 {
         "memory metric → none"
     } else {
         "memory metric → CPU or a request rate"
     };
-    Diagnosis::new(Severity::Saving, Problem::HeldByMemory, finding).or_change(change)
+    Some(Diagnosis::new(severity, Problem::HeldByMemory, finding).with_advice(advice))
 }

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-use super::Fleet;
+use super::report::Fleet;
 use super::row::{Replay, Row};
 use crate::text::one_line;
 
@@ -18,12 +18,12 @@ static NOT_TEXT: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 pub(super) fn text(fleet: &Fleet) -> String {
-    let lines = fleet.autoscalers.iter().map(|row| line(fleet, row).join(","));
-    [HEAD.to_owned()]
-        .into_iter()
-        .chain(lines)
-        .map(|line| line + "\n")
-        .collect()
+    let mut text = format!("{HEAD}\n");
+    for row in &fleet.autoscalers {
+        text += &line(fleet, row).join(",");
+        text.push('\n');
+    }
+    text
 }
 
 fn line(fleet: &Fleet, row: &Row) -> Vec<String> {
@@ -35,7 +35,7 @@ fn line(fleet: &Fleet, row: &Row) -> Vec<String> {
         return cells;
     };
     // Some spreadsheets do not read CSV as UTF-8.
-    let change = replay.change.replace('→', "->");
+    let change = replay.changes.join(", ").replace('→', "->");
     let notes = replay.notes.join("; ");
     let texts = [
         replay.severity.name(),

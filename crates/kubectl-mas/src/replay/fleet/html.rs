@@ -2,9 +2,8 @@
 
 use anyhow::Result;
 
-use super::Fleet;
+use super::report::{Fleet, amounts};
 use super::row::{Replay, Row};
-use super::totals::amounts;
 use crate::replay::diagnosis::Severity;
 use crate::replay::outcome::Outcome;
 use crate::replay::page::{self, element, escaped};
@@ -74,8 +73,7 @@ fn table_row(row: &Row, number: usize) -> String {
         let reason = element("small", row.reason.as_deref().unwrap_or_default());
         return format!("<tr><td></td><th>{name}{namespace}</th><td colspan=5>not replayed{reason}</td></tr>\n");
     };
-    let changes = replay.change.split(", ").filter(|change| !change.is_empty());
-    let changes: String = changes.map(|change| element("b", change)).collect();
+    let changes: String = replay.changes.iter().map(|change| element("b", change)).collect();
     let notes: String = replay.notes.iter().map(|note| element("small", note)).collect();
     format!(
         "<tr><td>{}</td><th><a href=#a{number}>{name}</a>{namespace}</th><td>{}{}</td><td class=change>{changes}{notes}</td>\

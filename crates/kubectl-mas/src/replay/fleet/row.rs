@@ -39,7 +39,7 @@ pub(super) struct Replay {
     pub(super) problem: Problem,
     pub(super) finding: String,
     /// What to change, as "old → new".
-    pub(super) change: String,
+    pub(super) changes: Vec<String>,
     /// The change as YAML and as a command, if it can be written as such.
     yaml: Option<String>,
     command: Option<String>,
@@ -110,14 +110,16 @@ impl Row {
 }
 
 impl Replay {
-    pub(super) fn new(outcome: &Outcome, prices: Prices) -> Self {
+    pub(super) fn new(outcome: &Outcome, prices: Prices, suggests: bool) -> Self {
         let diagnosis = &outcome.diagnosis;
         let suggestion = diagnosis.suggestion.as_ref();
         let score = outcome.changed.as_ref().unwrap_or(&outcome.present).score;
         let cost = Cost::new(&score, outcome.requests, prices);
         let mut saving = None;
         let mut added_cost = None;
-        if let (Some(suggestion), None) = (suggestion, &outcome.no_saving) {
+        if outcome.no_saving.is_none()
+            && let Some(suggestion) = suggestion
+        {
             let percent = suggestion.saving();
             if percent > 0.0 {
                 saving = Some(Saving {
@@ -133,18 +135,15 @@ impl Replay {
         let Identity { kind, name, .. } = &outcome.present_autoscaler;
         let scaled_by = outcome.changed.is_some().then(|| format!("{kind} {name}"));
         let mut notes = suggestion.map(|it| cautions(it, outcome)).unwrap_or_default();
-        notes.extend(
-            scaled_by
-                .iter()
-                .map(|other| format!("{other} scales this workload now")),
-        );
+        if let Some(other) = &scaled_by {
+            notes.push(format!("{other} scales this workload now"));
+        }
         notes.extend(outcome.bounds_change.clone());
-        notes.extend(
-            outcome
-                .no_saving
-                .iter()
-                .map(|why| format!("no saving is estimated, because {why}")),
-        );
+        if let Some(why) = &outcome.no_saving {
+            notes.push(format!("no saving is estimated, because {why}"));
+        } else if suggests && outcome.search.is_none() {
+            notes.push("too little data for --suggest".to_owned());
+        }
         if outcome.follows_a_queue && diagnosis.problem != Problem::OscillatingQueue {
             notes.push("consider spec.queue".to_owned());
         }
@@ -152,7 +151,7 @@ impl Replay {
             severity: diagnosis.severity,
             problem: diagnosis.problem,
             finding: diagnosis.finding.clone(),
-            change: diagnosis.change.clone(),
+            changes: diagnosis.changes.clone(),
             yaml: suggestion.map(|it| it.yaml.clone()),
             command: suggestion.and_then(|it| it.command.clone()),
             notes,

@@ -1,7 +1,7 @@
 //! Renders the replays of many autoscalers for a terminal.
 
-use super::Fleet;
 use super::prices::Cost;
+use super::report::Fleet;
 use super::row::{Replay, Row};
 use crate::replay::summary::Block;
 use crate::replay::terminal;
@@ -16,14 +16,14 @@ const FIRST: [Column; 7] = [
     ("OVERLOADED", |it| it.share(it.score.short_minutes)),
     ("MATCHES", |it| it.matches().to_owned()),
     ("SAVES-CORES", |it| saved(it, |cost| cost.cores)),
-    ("GIB", |it| saved(it, |cost| cost.gib)),
-    ("POD-HOURS", |it| saved(it, |cost| Some(cost.pod_hours))),
+    ("SAVES-GIB", |it| saved(it, |cost| cost.gib)),
+    ("SAVES-POD-HOURS", |it| saved(it, |cost| Some(cost.pod_hours))),
 ];
 
-const MONEY: Column = ("A-MONTH", |it| saved(it, |cost| cost.money_per_month));
+const MONEY: Column = ("SAVES-PER-MONTH", |it| saved(it, |cost| cost.money_per_month));
 
 const WIDE: [Column; 8] = [
-    ("USED-POD-HOURS", |it| figure(it.score.pod_hours)),
+    ("POD-HOURS", |it| figure(it.score.pod_hours)),
     ("OVERLOADED-MINUTES", |it| figure(it.score.short_minutes)),
     ("CHANGES", |it| it.score.changes.to_string()),
     ("FLAPS", |it| it.score.flaps.to_string()),
@@ -39,12 +39,16 @@ fn saved(replay: &Replay, amount: fn(Cost) -> Option<f64>) -> String {
 
 /// Returns the last cell of a row: the change and the notes, or why there is no replay.
 fn last_cell(row: &Row) -> String {
-    let Some(Replay { change, notes, .. }) = &row.replay else {
+    let Some(Replay { changes, notes, .. }) = &row.replay else {
         return format!("not replayed: {}", row.reason.as_deref().unwrap_or_default());
     };
-    let change = if change.is_empty() { "-" } else { change };
+    let change = if changes.is_empty() {
+        "-".to_owned()
+    } else {
+        changes.join(", ")
+    };
     if notes.is_empty() {
-        change.to_owned()
+        change
     } else {
         format!("{change} ({})", notes.join("; "))
     }

@@ -198,11 +198,10 @@ fn targets(autoscaler: &Autoscaler) -> Vec<(String, String)> {
     let mut targets = Vec::new();
     let is_generated =
         |metric: &Metric| autoscaler.kind == SCALED_OBJECT && metric.trigger_in(&autoscaler.original).is_none();
-    let is_memory = |metric: &Metric| metric.resource().is_some_and(|(name, _)| name == "memory");
     for metric in autoscaler
         .metrics
         .iter()
-        .filter(|metric| !metric.is_a_schedule() && !is_generated(metric) && !is_memory(metric))
+        .filter(|metric| !metric.is_a_schedule() && !is_generated(metric) && !metric.is_memory())
     {
         if let Some((pointer, amount)) = metric.written_target() {
             let amount = amount.as_str().map_or_else(|| amount.to_string(), str::to_owned);

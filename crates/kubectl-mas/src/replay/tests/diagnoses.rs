@@ -9,6 +9,7 @@ use crate::replay::conclusion::conclusion;
 use crate::replay::diagnosis::Problem;
 use crate::replay::forecasts::forecasts;
 use crate::replay::need::needs;
+use crate::replay::outcome::Outcome;
 use crate::replay::score::Score;
 use crate::replay::simulate::Simulation;
 use crate::replay::timeline::{Loads, ReplicaCount, Sharing};
@@ -42,6 +43,11 @@ fn hill() -> Vec<(usize, i64)> {
 #[case::risk_before_saving(json!({"minReplicas": 9}), vec![(200, 10), (40, 190)], Problem::LimitedByMaximum, "maxReplicas 10 → 24")]
 #[case::high_minimum(json!({"minReplicas": 8}), vec![(30, 15)], Problem::MinimumTooHigh, "minReplicas 8 → 2")]
 #[case::minimum_for_availability(json!({"minReplicas": 2}), vec![(240, 1)], Problem::Healthy, "")]
+#[case::late_before_a_brief_maximum(
+    json!({"behavior": {"scaleUp": {"stabilizationWindowSeconds": 1800}}}), [[(30, 20), (29, 60)].repeat(20), vec![(40, 100), (6, 150)]].concat(),
+    Problem::Overloaded, "check behavior.scaleUp, and how long pods take to start"
+)]
+#[case::redis_list(metric("max(redis_key_size)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue")]
 #[case::flapping(json!({}), [(7, 30), (1, 45)].repeat(30), Problem::Flapping, "scaleDown window 300s → 600s")]
 #[case::queue(metric("sum(jobs_waiting)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue")]
 #[case::queue_with_a_burst(metric("sum(jobs_waiting)", "averageValue"), vec![(100, 5), (10, 900), (100, 5)], Problem::Healthy, "")]
@@ -55,7 +61,7 @@ fn load_gets_its_diagnosis_and_change(
     let outcome = case(&more, &parts).with_noise(3, 1).outcome(false);
     let diagnosis = &outcome.diagnosis;
     assert_eq!(
-        (diagnosis.problem, diagnosis.change.as_str()),
+        (diagnosis.problem, &*diagnosis.changes.join(", ")),
         (problem, change),
         "{}",
         conclusion(&outcome)
@@ -91,6 +97,7 @@ fn irregular_overload_gets_a_lower_target_value_or_what_the_search_finds(#[value
 #[rstest]
 #[case::never_falls(&[(DAY, 76)], Problem::HeldByMemory)]
 #[case::falls(&[(DAY / 2, 76), (DAY / 2, 36)], Problem::Healthy)]
+#[case::above_the_maximum_with_one_dip(&[(2 * DAY, 130), (10, 85), (2 * DAY, 130)], Problem::HeldByMemory)]
 #[case::at_the_minimum(&[(DAY, 5)], Problem::Healthy)]
 #[case::too_short_to_tell(&[(60, 76)], Problem::Healthy)]
 fn memory_target_is_reported_only_if_it_holds_the_replicas(#[case] parts: &[(usize, i64)], #[case] expected: Problem) {
@@ -122,6 +129,17 @@ fn saving_is_promised_only_if_the_metric_does_not_depend_on_the_replicas(
         "{text}"
     );
     assert_eq!(text.contains("spec.queue"), query.contains("waiting"), "{text}");
+}
+
+#[test]
+fn load_above_the_maximum_is_found_beside_a_latency() {
+    let metrics = ["load", "latency"]
+        .map(|name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 10}}));
+    let case = case(&json!({"metrics": metrics}), &[(DAY, 50), (60, 150)]);
+    let latency = Case::new(&json!({}), &[], &[(DAY + 60, 1)]).load;
+    let loads = Loads::from([("load".to_owned(), case.load), ("latency".to_owned(), latency)]);
+    let outcome = Outcome::new(&case.choice, &case.timeline, &[loads], false).unwrap();
+    assert_eq!(outcome.diagnosis.changes, ["maxReplicas 10 → 18"]);
 }
 
 #[test]
@@ -231,6 +249,10 @@ fn change_is_written_as_yaml_of_the_users_own_kind(#[case] kind: &str, #[case] s
     let diagnosis = case.outcome(false).diagnosis;
     insta::assert_snapshot!(
         kind,
-        format!("{}\n{}", diagnosis.change, diagnosis.suggestion.unwrap().yaml)
+        format!(
+            "{}\n{}",
+            diagnosis.changes.join(", "),
+            diagnosis.suggestion.unwrap().yaml
+        )
     );
 }
