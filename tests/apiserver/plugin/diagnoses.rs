@@ -97,7 +97,12 @@ async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_acc
     let list = json!({"kind": "List", "items": manifests});
     let fleet = replayed(&env.prometheus, &list, &flags).await.unwrap();
     let rows = fleet["autoscalers"].as_array().unwrap();
-    let summary = |it: &Value| format!("{} {} {}: {}", it["severity"], it["name"], it["problem"], it["changes"]);
+    let summary = |it: &Value| {
+        format!(
+            "{} {} {}: {}",
+            it["severity"], it["name"], it["problem"], it["whatToChange"]
+        )
+    };
     let found: Vec<_> = rows.iter().map(|it| summary(it).replace(['"', '[', ']'], "")).collect();
     let expected = [
         "critical recs LimitedByMaximum: maxReplicas 6 → 17",
@@ -111,6 +116,7 @@ async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_acc
     ];
     assert_eq!(found, expected);
     let row = |name: &str| rows.iter().find(|it| it["name"] == name).unwrap();
+    assert!(row("api")["changes"].is_number());
     // Four pods fewer, each with 2 cores and 2 GiB.
     for (field, expected) in [("cores", 8.0), ("gib", 8.0), ("moneyPerMonth", 8.0 * 0.045 * 730.0)] {
         let saved = row("search")["saving"][field].as_f64().unwrap();

@@ -1,5 +1,7 @@
 //! Writes the sentences that say what a replay found, and what a change would do.
 
+use autoscaler_api::KIND;
+
 use super::diagnosis::{Diagnosis, Problem};
 use super::outcome::{Identity, Outcome};
 use super::score::Score;
@@ -106,6 +108,8 @@ pub(super) fn cautions(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String
     }
     if !suggestion.patches_original {
         cautions.push("this needs a MetricAutoscaler".to_owned());
+    } else if outcome.autoscaler.kind != KIND && suggestion.settings.iter().any(Setting::is_tolerance) {
+        cautions.push("tolerance needs Kubernetes 1.35, or the feature gate HPAConfigurableTolerance".to_owned());
     }
     if suggestion.needs_time_zone {
         cautions.push("the forecast needs spec.timeZone".to_owned());

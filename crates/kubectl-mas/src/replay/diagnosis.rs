@@ -40,6 +40,7 @@ pub(super) struct Diagnosis {
     /// What the replay found, as a sentence.
     pub(super) finding: String,
     /// What to change, as "old → new" or as advice.
+    #[serde(rename = "whatToChange")]
     pub(super) changes: Vec<String>,
     /// The changes as settings, if they can be written as such.
     pub(super) suggestion: Option<Suggestion>,

@@ -87,7 +87,7 @@ impl Simulation<'_> {
                     policy,
                 );
             }
-            let count = ReplicaCount {
+            let mut count = ReplicaCount {
                 replicas: to.get(),
                 ready: world.start_pods(now).get(),
             };
@@ -95,8 +95,13 @@ impl Simulation<'_> {
                 Some(skipper) if step >= timeline.counted.start => skipper.next(step, count, to != from).min(end),
                 Some(_) | None => step + 1,
             };
-            replica_counts[step..next].fill(Some(count));
-            step = next;
+            while step < next {
+                if count.ready < count.replicas {
+                    count.ready = world.start_pods(timeline.grid.time(step)).get();
+                }
+                replica_counts[step] = Some(count);
+                step += 1;
+            }
         }
         Ok(replica_counts)
     }

@@ -9,7 +9,7 @@ use autoscaler_core::Replicas;
 use super::forecasts::Forecasts;
 use super::grid::Grid;
 use super::need::load_per_replica;
-use super::timeline::{Loads, ReplicaCount, Sample};
+use super::timeline::{Loads, ReplicaCount, Sample, Sharing};
 use crate::autoscaler::Autoscaler;
 
 pub(super) struct Skipper {
@@ -21,8 +21,9 @@ pub(super) struct Skipper {
     down_tolerance: f64,
     /// The steps of the scale-down window.
     window: usize,
-    /// The steps after a change for which the samples of pods may still be too old or too new.
-    settling: usize,
+    /// The steps after a change for which the samples of pods may still be too old or too new. `None` if all metrics
+    /// are totals, so that the pods do not matter.
+    settling: Option<usize>,
     /// The first step at which the window may allow a scale-down.
     held_until: usize,
     settled_from: usize,
@@ -37,11 +38,13 @@ impl Skipper {
             return None;
         }
         let mut demand = vec![(0.0_f64, 0.0_f64); grid.steps];
-        let mut settling = 0;
+        let mut settling = None;
         for metric in &policy.metrics {
             let load = loads.get(&metric.name)?;
             let each = load_per_replica(metric.target?).as_f64();
-            settling = settling.max(grid.steps_in(load.spans) + 1);
+            if load.sharing != Sharing::Total {
+                settling = settling.max(Some(grid.steps_in(load.spans) + 1));
+            }
             for ((most, _), total) in demand.iter_mut().zip(&load.totals) {
                 *most = match total {
                     Sample::Number(total) => most.max(total.as_f64() / each),
@@ -68,9 +71,13 @@ impl Skipper {
 
     /// Returns the next step that needs a decision, after the one at `step` has resulted in `count`.
     pub(super) fn next(&mut self, step: usize, count: ReplicaCount, has_changed: bool) -> usize {
-        if has_changed || count.ready < count.replicas {
+        if has_changed {
             self.held_until = 0;
-            self.settled_from = step + 1 + self.settling;
+        }
+        if let Some(settling) = self.settling
+            && (has_changed || count.ready < count.replicas)
+        {
+            self.settled_from = step + 1 + settling;
         }
         let current = f64::from(count.replicas);
         if step >= self.settled_from && self.recommendation(step, current) == Some(current) {

@@ -1,6 +1,5 @@
 //! Describes an outcome as text and tables, which both the terminal and the HTML page render.
 
-use autoscaler_api::KIND;
 use jiff::Timestamp;
 use serde::Serialize;
 
@@ -11,7 +10,6 @@ use super::score::Score;
 use super::suggest::SMALLEST_SAVING;
 use super::trial::Suggestion;
 use super::trust::{NOISE, Trust};
-use crate::setting::Setting;
 use crate::text::{counted, figure, percent};
 use crate::time::clock;
 
@@ -278,14 +276,6 @@ fn risks(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String> {
             "The saving is uncertain: the replay differs from the recorded pod-hours by {}%.",
             figure(error)
         ));
-    }
-    if suggestion.patches_original
-        && outcome.autoscaler.kind != KIND
-        && suggestion.settings.iter().any(Setting::is_tolerance)
-    {
-        sentences.push(
-            "The field tolerance needs Kubernetes 1.35, or the feature gate HPAConfigurableTolerance.".to_owned(),
-        );
     }
     sentences
 }

@@ -29,6 +29,7 @@ const TIME_ZONE_COMMENT: &str = "  # The forecast needs the time zone of your us
 pub(super) struct Suggestion {
     pub(super) settings: Vec<Setting>,
     /// The settings as "old → new".
+    #[serde(rename = "whatToChange")]
     pub(super) changes: Vec<String>,
     /// The patch for the autoscaler as a `MetricAutoscaler`.
     pub(super) patch: Patch,
@@ -175,7 +176,16 @@ impl Data<'_> {
     pub(super) fn suggestion(self, variant: &Variant, settings: &[Setting], steps: Range<usize>) -> Result<Suggestion> {
         let Choice { named, .. } = self.choice;
         let mut tried = variant.apply(self.choice.base(), settings)?;
-        let replica_counts = self.simulation(&tried, variant).run(steps.end)?;
+        let mut replica_counts = self.simulation(&tried, variant).run(steps.end)?;
+        let score = Score::new(
+            &replica_counts,
+            self.needs,
+            tried.policy.bounds,
+            self.timeline,
+            steps.clone(),
+        );
+        // The plot must not show the days on which a new forecast had no history yet.
+        replica_counts[..self.judged_steps(variant, steps.end).start].fill(None);
         if tried.kind == SCALED_OBJECT {
             // Make the patch set the interval that was replayed. Otherwise the converted object would keep KEDA's
             // `pollingInterval`, which `convert` writes to this field.
@@ -201,13 +211,7 @@ impl Data<'_> {
             patches_original: edit.patches_original,
             raises_target: metrics.any(|(new, old)| amount(new) > amount(old)),
             needs_time_zone,
-            score: Score::new(
-                &replica_counts,
-                self.needs,
-                tried.policy.bounds,
-                self.timeline,
-                steps.clone(),
-            ),
+            score,
             baseline: self.present_score(steps),
             replica_counts,
         })

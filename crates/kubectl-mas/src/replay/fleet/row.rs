@@ -39,6 +39,7 @@ pub(super) struct Replay {
     pub(super) problem: Problem,
     pub(super) finding: String,
     /// What to change, as "old → new".
+    #[serde(rename = "whatToChange")]
     pub(super) changes: Vec<String>,
     /// The change as YAML and as a command, if it can be written as such.
     yaml: Option<String>,

@@ -228,6 +228,10 @@ fn estimate_of_the_search_is_close_to_the_replay(#[case] more: Value, #[case] sh
     });
     assert!(estimated.saving(&exact).abs() < 0.5, "{estimated:?} {exact:?}");
     assert!(
+        (estimated.short_minutes - exact.short_minutes).abs() <= 1.0 + exact.short_minutes / 20.0,
+        "{estimated:?} {exact:?}"
+    );
+    assert!(
         estimated.changes.abs_diff(exact.changes) <= 2 + exact.changes / 10,
         "{estimated:?} {exact:?}"
     );
