@@ -107,7 +107,7 @@ async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_acc
     let expected = [
         "critical recs LimitedByMaximum: maxReplicas 6 → 17",
         "warning mailer Flapping: scaleDown window 300s → 900s",
-        "warning worker OscillatingQueue: queue length → spec.queue",
+        "warning worker OscillatingQueue: queue length → spec.queue of a MetricAutoscaler",
         "warning checkout LateForRise: forecast off → on",
         "saving search MinimumTooHigh: minReplicas 6 → 2",
         "saving docs MinimumTooHigh: minReplicas 12 → 2",

@@ -24,6 +24,10 @@ impl Need {
 /// Returns the required replicas at each step. A step is `None` if a metric has no reliable value, unless `whenMissing:
 /// Ignore` applies to it.
 pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<Option<Need>> {
+    if policy.metrics.is_empty() {
+        // Only schedules set the replica count.
+        return vec![Some(Need { load: 0.0, replicas: 0 }); timeline.grid.steps];
+    }
     let at = |step: usize| {
         let (mut most, mut has_work) = (None::<Need>, policy.bounds.sleeps_after().is_none());
         for metric in &policy.metrics {

@@ -220,7 +220,8 @@ fn flapping(data: Data<'_>) -> Option<Diagnosis> {
     );
     Some(if is_queue {
         let finding = format!("It follows the length of a queue, and {flaps}.");
-        Diagnosis::new(Severity::Warning, Problem::OscillatingQueue, finding).with_advice("queue length → spec.queue")
+        Diagnosis::new(Severity::Warning, Problem::OscillatingQueue, finding)
+            .with_advice("queue length → spec.queue of a MetricAutoscaler")
     } else {
         Diagnosis::new(Severity::Warning, Problem::Flapping, format!("It {flaps}."))
             .with_advice("average the metric over a longer range")

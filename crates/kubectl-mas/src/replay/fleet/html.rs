@@ -17,7 +17,7 @@ const HEAD: [&str; 7] = [
     "change",
     "effect on cost",
     "overloaded",
-    "matches",
+    "replay matches",
 ];
 
 pub(super) fn page(fleet: &Fleet) -> String {
@@ -77,7 +77,7 @@ fn table_row(row: &Row, number: usize) -> String {
     let notes: String = replay.notes.iter().map(|note| element("small", note)).collect();
     format!(
         "<tr><td>{}</td><th><a href=#a{number}>{name}</a>{namespace}</th><td>{}{}</td><td class=change>{changes}{notes}</td>\
-         <td class=cost>{}</td><td data-title=overloaded>{}</td><td data-title=matches>{}</td></tr>\n",
+         <td class=cost>{}</td><td data-title=overloaded>{}</td><td data-title='replay matches'>{}</td></tr>\n",
         badge(replay.severity, ""),
         element("b", replay.problem.title()),
         element("small", &replay.finding),

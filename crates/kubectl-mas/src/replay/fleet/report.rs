@@ -104,7 +104,7 @@ impl Fleet {
             let mut ranks = saved.rank().into_iter().zip(cost.rank());
             let (part, whole) = ranks.find(|(part, _)| *part > 0.0).unwrap_or_default();
             sentences.push(format!(
-                "The changes would save {}: {}.",
+                "The cheaper settings would save {}: {}.",
                 percent(part, whole),
                 amounts(saved).join(", ")
             ));
@@ -116,7 +116,7 @@ impl Fleet {
         }
         if added_cost.pod_hours > 0.0 {
             sentences.push(format!(
-                "Removing the risks would cost {}.",
+                "Removing the risks would add {}.",
                 amounts(added_cost).join(", ")
             ));
         }

@@ -47,9 +47,9 @@ fn hill() -> Vec<(usize, i64)> {
     json!({"behavior": {"scaleUp": {"stabilizationWindowSeconds": 1800}}}), [[(30, 20), (29, 60)].repeat(20), vec![(40, 100), (6, 150)]].concat(),
     Problem::Overloaded, "check behavior.scaleUp, and how long pods take to start"
 )]
-#[case::redis_list(metric("max(redis_key_size)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue")]
+#[case::redis_list(metric("max(redis_key_size)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue of a MetricAutoscaler")]
 #[case::flapping(json!({}), [(7, 30), (1, 45)].repeat(30), Problem::Flapping, "scaleDown window 300s → 600s")]
-#[case::queue(metric("sum(jobs_waiting)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue")]
+#[case::queue(metric("sum(jobs_waiting)", "averageValue"), [(7, 5), (1, 80)].repeat(30), Problem::OscillatingQueue, "queue length → spec.queue of a MetricAutoscaler")]
 #[case::queue_with_a_burst(metric("sum(jobs_waiting)", "averageValue"), vec![(100, 5), (10, 900), (100, 5)], Problem::Healthy, "")]
 #[case::queue_that_never_drains(metric("sum(jobs_waiting)", "averageValue"), vec![(100, 9_000)], Problem::LimitedByMaximum, "maxReplicas 10 → 20")]
 fn load_gets_its_diagnosis_and_change(

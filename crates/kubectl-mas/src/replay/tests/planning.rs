@@ -6,9 +6,10 @@ use serde_json::{Value, json};
 
 use super::choose;
 use super::{Case, PEAK, manifest};
+use crate::replay::outcome::Outcome;
 use crate::replay::score::Score;
 use crate::replay::suggest::is_worth_suggesting;
-use crate::replay::timeline::{Sharing, TotalQuery};
+use crate::replay::timeline::{Loads, Sharing, TotalQuery};
 use crate::replay::{page, summary, terminal};
 
 /// Returns days on which the load is 700, and 2,800 from 09:00 to 17:00, each with up to 3 % of noise.
@@ -41,6 +42,16 @@ fn r32_replay_applies_schedules_at_their_own_times() {
         Case::new(&more, &[], &[(40, 20)]).changes(),
         [(180, 7), (600, 2), (1200, 0), (1860, 1), (1920, 2)]
     );
+}
+
+#[test]
+fn r32_autoscaler_without_a_metric_is_replayed_by_its_schedules() {
+    let schedules = json!([{"name": "early", "minReplicas": 3, "from": "00:10", "until": "00:20"}]);
+    let more = json!({"minReplicas": 0, "metrics": null, "timeZone": "UTC", "schedules": schedules});
+    let case = Case::new(&more, &[], &[(40, -1)]);
+    let outcome = Outcome::new(&case.choice, &case.timeline, &[Loads::new()], false).unwrap();
+    let counts = [15, 35].map(|minute| outcome.present.replica_counts[4 * minute].unwrap().replicas);
+    assert_eq!(counts, [3, 0]);
 }
 
 #[test]
