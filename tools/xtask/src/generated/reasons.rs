@@ -1,4 +1,5 @@
-//! Generates `docs/reference/reasons.md` from the API crate's table of condition reasons.
+//! Generates `docs/reference/reasons.md` from the API crate's table of condition reasons. Each reason has a heading,
+//! so that it has an anchor.
 
 use autoscaler_api::conditions::ConditionType;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
@@ -24,11 +25,16 @@ pub(super) fn markdown() -> String {
     let conditions: String = ConditionType::ALL.map(condition).into_iter().chain(features).collect();
     let of_features = feature::TABLE.iter().map(feature_reason);
     let reasons: String = TABLE.iter().map(reason).chain(of_features).collect();
-    let events: String = EVENTS.iter().map(event).collect();
+    // An entry such as "the reason of Ready" stands for several reasons, which have their headings already.
+    let is_shared = |reason: &str| reason.contains(' ');
+    let shared = EVENTS.iter().filter(|(reason, _)| is_shared(reason));
+    let shared: String = shared.map(shared_event).collect();
+    let named = EVENTS.iter().filter(|(reason, _)| !is_shared(reason));
+    let named: String = named.map(named_event).collect();
     format!(
         "{INTRODUCTION}\n## Conditions\n\n| type | meaning | healthy status |\n|---|---|---|\n{conditions}\n\
-         ## Reasons\n\n| reason | conditions | meaning | what to do |\n|---|---|---|---|\n{reasons}\n\
-         ## Events\n\n{EVENTS_INTRODUCTION}\n| reason | when |\n|---|---|\n{events}"
+         ## Reasons\n{reasons}\n\
+         ## Events\n\n{EVENTS_INTRODUCTION}\n| reason | when |\n|---|---|\n{shared}{named}"
     )
 }
 
@@ -50,24 +56,56 @@ fn reason(entry: &Entry) -> String {
     } = entry;
     let stands_in: Vec<String> = stands_in
         .iter()
-        .map(|(condition, status)| format!("{}={}", condition.as_str(), status.as_str()))
+        .map(|(condition, status)| format!("`{}={}`", condition.as_str(), status.as_str()))
         .collect();
     let meaning: Vec<&str> = meaning.iter().map(|line| line.trim()).collect();
-    format!(
-        "| `{reason}` | {} | {} | {action} |\n",
-        stands_in.join(", "),
-        meaning.join(" ")
-    )
+    section(reason, &stands_in.join(", "), &meaning.join(" "), action)
 }
 
 fn feature_reason(entry: &FeatureReason) -> String {
-    let (condition, status) = (entry.condition.as_str(), entry.status.as_str());
-    format!(
-        "| `{}` | {condition}={status} | {} | {} |\n",
-        entry.reason, entry.meaning, entry.action
-    )
+    let condition = format!("`{}={}`", entry.condition.as_str(), entry.status.as_str());
+    section(entry.reason, &condition, entry.meaning, entry.action)
 }
 
-fn event((reason, when): &(&str, &str)) -> String {
+fn section(reason: &str, conditions: &str, meaning: &str, action: &str) -> String {
+    let description = format!("\n### {reason}\n\n{conditions}\n\n{meaning}\n");
+    if action.is_empty() {
+        description
+    } else {
+        format!("{description}\n**What to do**: {action}\n")
+    }
+}
+
+fn shared_event((reason, when): &(&str, &str)) -> String {
     format!("| {reason} | {when} |\n")
+}
+
+/// Renders an event's section. The heading ends in "event", because a condition may have a reason of the same name.
+fn named_event((reason, when): &(&str, &str)) -> String {
+    format!("\n### {reason} event\n\n{when}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_reason_has_exactly_one_heading() {
+        let page = markdown();
+        let of_features = feature::TABLE.iter().map(|entry| entry.reason);
+        let of_conditions = TABLE.iter().map(|entry| entry.reason).chain(of_features);
+        for title in of_conditions.chain(["SuccessfulRescale event", "FailedUpdateScale event"]) {
+            assert_eq!(page.matches(&format!("\n### {title}\n")).count(), 1, "{title}");
+        }
+    }
+
+    #[test]
+    fn section_says_what_to_do_only_if_there_is_an_action() {
+        let description = "\n### Late\n\n`Ready=False`\n\nIt is late.\n";
+        assert_eq!(section("Late", "`Ready=False`", "It is late.", ""), description);
+        assert_eq!(
+            section("Late", "`Ready=False`", "It is late.", "Wait."),
+            format!("{description}\n**What to do**: Wait.\n")
+        );
+    }
 }
