@@ -1,14 +1,14 @@
 //! Finds the commands and manifests of the manual that tests run.
 //!
-//! A page marks a code block with `<!-- test: NAME -->` on the line before it, or a table row with the same marker inside
-//! the row. So pages can be reworded and reordered freely. `make verify` checks that markers and tests match.
+//! A page marks a code block with `<!-- test: NAME -->` on the line before it. So pages can be reworded and reordered
+//! freely. `make verify` checks that markers and tests match.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-/// Returns the code blocks and table rows that carry the marker `name`, in the order of their pages.
+/// Returns the code blocks that carry the marker `name`, in the order of their pages.
 ///
 /// # Panics
 ///
@@ -22,13 +22,7 @@ pub fn marked(name: &str) -> Vec<String> {
     {
         let text = fs::read_to_string(page).expect("a listed page is readable");
         for (start, _) in text.match_indices(&marker) {
-            let line_start = text[..start].rfind('\n').map_or(0, |newline| newline + 1);
-            let rest = &text[line_start..];
-            if rest.starts_with('|') {
-                found.extend(rest.lines().next().map(str::to_owned));
-            } else {
-                found.extend(code_blocks(rest).into_iter().next());
-            }
+            found.extend(code_blocks(&text[start..]).into_iter().next());
         }
     }
     assert!(!found.is_empty(), "no page has {marker}");

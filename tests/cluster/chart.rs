@@ -3,18 +3,11 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use acceptance::docs::marked;
 use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::installation::{CHART, built};
-
-const GUIDE: &str = include_str!("../../docs/guide/install.md");
-
-/// Returns the chart values in the second column of a table row, as a values file.
-pub(crate) fn row_values(row: &str) -> Option<String> {
-    let values: Vec<&str> = row.split('|').nth(2)?.split('`').skip(1).step_by(2).collect();
-    (!values.is_empty()).then(|| values.join("\n"))
-}
 
 fn render(values: &str) -> Result<Vec<Value>, String> {
     let mut helm = Command::new("helm");
@@ -45,9 +38,9 @@ fn only(kind: &str, values: &str) -> Value {
 #[test]
 fn every_documented_value_changes_the_rendered_chart() {
     let plain = render("").unwrap();
-    let rows: Vec<String> = GUIDE.lines().filter_map(row_values).collect();
-    assert!(rows.len() > 20);
-    for values in rows {
+    let blocks = [marked("values-rendered"), marked("values-applied")].concat();
+    assert!(blocks.len() > 20);
+    for values in blocks {
         assert!(render(&values).unwrap() != plain, "{values}");
     }
 }

@@ -13,7 +13,6 @@ use autoscaler_testkit::wait::{eventually, eventually_slowly};
 
 use serde_json::{Value, json};
 
-use crate::chart::row_values;
 use crate::installation::{CHART, DEADLINE};
 use crate::test_namespace::{OPERATOR, TestNamespace, with_unchecked_namespace};
 
@@ -161,11 +160,9 @@ async fn apply_documented_values(ns: &TestNamespace) {
             .await
             .contains(PROGRAM_ADDRESS)
     );
-    let rows = marked("values-applied");
     let https = "prometheus: {url: 'https://prometheus.example.com'}".to_owned();
-    let files = rows
-        .iter()
-        .map(|row| row_values(row).unwrap())
+    let files = marked("values-applied")
+        .into_iter()
         .chain([marked("values-members").concat(), https]);
     ns.installation.set_values(files).await;
 
