@@ -5,63 +5,63 @@
 
 mod hpa;
 mod metrics;
-pub(crate) mod queue;
+mod queue;
 mod schedules;
 
 use std::fmt::Display;
 
 use autoscaler_core::policy::GROWTH_SETTLE;
-use autoscaler_core::{Bounds, Cooldown, Fallback, Policy, Quantity, RatePolicy, RateUnit, Replicas, Seconds};
+use autoscaler_core::queue::QueuePolicy;
+use autoscaler_core::{
+    Bounds, Cooldown, Fallback, Policy, PolicyError, Quantity, RatePolicy, RateUnit, Replicas, Seconds, Target,
+    TargetKind,
+};
 
 pub use self::schedules::Calendar;
+#[expect(deprecated, reason = "the paths are released")]
+pub use crate::compat::v1alpha1_policy as policy;
 use crate::limits::{
-    MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY, MAX_WINDOW_SECONDS,
+    MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY, MAX_WINDOW_SECONDS,
 };
-use crate::{
-    IntOrQuantity, Metric, MetricAutoscalerSpec, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, SpecError,
-    v1beta1,
-};
+use crate::{IntOrQuantity, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, SpecError, v1beta1};
 
 /// The default of `cooldown.scaleToZeroSeconds`, unless the scale-down window is longer. An HPA keeps its last replica
 /// for the same time.
 const DEFAULT_SCALE_TO_ZERO_SECONDS: i32 = 300;
 
-/// Converts a `v1alpha1` spec to a policy. `look_back` returns the lookback of a metric's query; the caller supplies it
-/// because this crate has no PromQL parser.
-pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&Metric) -> Seconds) -> Result<Policy, SpecError> {
-    in_range("spec.minReplicas", spec.min_replicas, 1, i32::MAX)?;
-    check_count("spec.metrics", spec.metrics.len(), MAX_METRICS, "metrics")?;
-    let look_back_of = |name: &str| {
-        let metric = spec.metrics.iter().find(|metric| metric.name == name);
-        metric.map_or(Seconds::ZERO, &look_back)
-    };
-    v1beta1::policy(&spec.clone().into(), look_back_of)
-}
+impl v1beta1::Spec {
+    /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
+    /// named metric or part of the queue, because this crate does not parse PromQL.
+    pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
+        let behavior = self.behavior.clone().unwrap_or_default();
+        membership(self)?;
+        schedules::validate(self)?;
+        limiting_queries(self)?;
+        Ok(Policy {
+            bounds: bounds(self)?,
+            metrics: metrics::policies(self, look_back)?,
+            scale_up: rules(
+                "spec.behavior.scaleUp",
+                behavior.scale_up,
+                autoscaler_core::ScalingRules::default_scale_up(),
+            )?,
+            scale_down: rules(
+                "spec.behavior.scaleDown",
+                behavior.scale_down,
+                autoscaler_core::ScalingRules::default_scale_down(),
+            )?,
+            cooldown: cooldown(self)?,
+            fallback: fallback(self)?,
+            interval: seconds("spec.intervalSeconds", self.interval_seconds, 1, MAX_INTERVAL_SECONDS)?,
+            growth_settle: GROWTH_SETTLE,
+        })
+    }
 
-/// Converts a spec of either API version to a policy.
-pub(crate) fn policy_of(spec: &v1beta1::Spec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
-    let behavior = spec.behavior.clone().unwrap_or_default();
-    membership(spec)?;
-    schedules::validate(spec)?;
-    limiting_queries(spec)?;
-    Ok(Policy {
-        bounds: bounds(spec)?,
-        metrics: metrics::policies(spec, look_back)?,
-        scale_up: rules(
-            "spec.behavior.scaleUp",
-            behavior.scale_up,
-            autoscaler_core::ScalingRules::default_scale_up(),
-        )?,
-        scale_down: rules(
-            "spec.behavior.scaleDown",
-            behavior.scale_down,
-            autoscaler_core::ScalingRules::default_scale_down(),
-        )?,
-        cooldown: cooldown(spec)?,
-        fallback: fallback(spec)?,
-        interval: seconds("spec.intervalSeconds", spec.interval_seconds, 1, MAX_INTERVAL_SECONDS)?,
-        growth_settle: GROWTH_SETTLE,
-    })
+    /// Validates the queue, if there is one, and converts it to the settings of the core.
+    pub fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
+        let settings = |queue| queue::settings(queue, self.min_replicas == 0);
+        self.queue.as_ref().map(settings).transpose()
+    }
 }
 
 /// Validates `spec.membership`. Membership needs a `minReplicas` of at least 1. The target must be a `StatefulSet`,
@@ -229,7 +229,7 @@ fn seconds(path: &str, given: i32, min: i32, max: i32) -> Result<Seconds, SpecEr
     in_range(path, given, min, max).map(Seconds::new)
 }
 
-fn in_range(path: &str, given: i32, min: i32, max: i32) -> Result<u32, SpecError> {
+pub(crate) fn in_range(path: &str, given: i32, min: i32, max: i32) -> Result<u32, SpecError> {
     match u32::try_from(given) {
         Ok(value) if (min..=max).contains(&given) => Ok(value),
         Ok(_) | Err(_) if max == i32::MAX => Err(SpecError::new(path, format!("must be at least {min}, not {given}"))),
@@ -240,7 +240,7 @@ fn in_range(path: &str, given: i32, min: i32, max: i32) -> Result<u32, SpecError
     }
 }
 
-fn check_count(path: &str, length: usize, max: usize, what: impl Display) -> Result<(), SpecError> {
+pub(crate) fn check_count(path: &str, length: usize, max: usize, what: impl Display) -> Result<(), SpecError> {
     if (1..=max).contains(&length) {
         return Ok(());
     }
@@ -260,6 +260,11 @@ fn not_negative(path: &str, given: &IntOrQuantity) -> Result<Quantity, SpecError
 
 fn quantity(path: &str, given: &IntOrQuantity) -> Result<Quantity, SpecError> {
     given.parse().map_err(|error| SpecError::new(path, error.to_string()))
+}
+
+fn target_from_quantity(path: &str, name: &str, kind: TargetKind, amount: &IntOrQuantity) -> Result<Target, SpecError> {
+    Target::new(name, kind, quantity(path, amount)?)
+        .map_err(|error: PolicyError| SpecError::new(path, error.to_string()))
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@
 pub mod annotations;
 pub mod autoscaler;
 pub mod behavior;
+mod compat;
 pub mod conditions;
 pub mod convert;
 pub mod error;
@@ -34,10 +35,11 @@ pub mod v1beta1;
 
 pub use autoscaler::{Cooldown, Fallback, Membership, MetricAutoscaler, MetricAutoscalerSpec, Mode, ScaleTargetRef};
 pub use behavior::{Behavior, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy};
-pub use convert::policy;
+#[expect(deprecated, reason = "the paths are released")]
+pub use compat::{v1alpha1_parse as parse, v1alpha1_policy as policy};
 pub use error::SpecError;
 pub use metric::{Metric, MetricTarget, PerPod, PrometheusQuery, WhenMissing, WhenNan};
-pub use parse::{Parsed, parse};
+pub use parse::Parsed;
 pub use profile::{MembershipProfile, MembershipProfileSpec, MembershipProfileStatus};
 pub use quantity::IntOrQuantity;
 pub use status::{MembershipStatus, MetricAutoscalerStatus, MetricStatus, OperationStatus};

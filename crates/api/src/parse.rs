@@ -10,6 +10,8 @@ use kube::core::DynamicObject;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
+#[expect(deprecated, reason = "the paths are released")]
+pub use crate::compat::v1alpha1_parse as parse;
 use crate::{MetricAutoscalerSpec, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef, SpecError};
 
 /// The parts of an autoscaler object that could be parsed.
@@ -24,11 +26,6 @@ pub struct Parsed<Spec = MetricAutoscalerSpec> {
     /// The error for the first invalid status field. That field's data is lost, so the operator cannot trust the stored
     /// history (R16).
     pub status_error: Option<SpecError>,
-}
-
-/// Parses one object of `v1alpha1`.
-pub fn parse(object: &DynamicObject) -> Parsed {
-    parse_as(object, &["prometheus"])
 }
 
 /// Parses an object of any version. `sources` lists the metric source fields that the version knows.

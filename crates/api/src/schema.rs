@@ -10,11 +10,8 @@
 use kube::CustomResourceExt;
 use serde_json::Value;
 
+pub use crate::v1beta1::obsolete::ONLY_OF_AN_HPA;
 use crate::{MembershipProfile, MetricAutoscaler, v1beta1};
-
-/// The text that begins the description of an HPA-only field. The CRD declares such a field only to reject or ignore
-/// it.
-pub const ONLY_OF_AN_HPA: &str = "Only in a HorizontalPodAutoscaler.";
 
 /// Returns the [`MetricAutoscaler`] CRD exactly as it is in `crds/`, with the versions `v1alpha1` and `v1beta1`.
 ///

@@ -5,10 +5,9 @@
 //! as `v1alpha1` ([`crate::schema`]).
 
 pub(crate) mod crd;
-mod frozen;
 mod metric;
 mod names;
-mod obsolete;
+pub(crate) mod obsolete;
 mod queries;
 mod queue;
 mod schedule;
@@ -16,14 +15,10 @@ pub(crate) mod source;
 mod spec;
 mod status;
 
-use autoscaler_core::{Policy, Seconds};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::de::DeserializeOwned;
 
-#[expect(deprecated, reason = "the path is released")]
-pub use frozen::MetricAutoscaler;
-pub use frozen::MetricAutoscalerSpec;
 pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use queries::{BusyPods, MaxReplicasFrom};
@@ -38,6 +33,8 @@ pub use spec::{Autoscaler, OwnerCheck, Spec};
 pub use status::Status;
 
 use crate::SpecError;
+#[expect(deprecated, reason = "the paths are released")]
+pub use crate::compat::{MetricAutoscaler, MetricAutoscalerSpec, parse, policy};
 use crate::parse::{Parsed, parse_as};
 
 /// The name of this version.
@@ -46,7 +43,7 @@ pub const VERSION: &str = "v1beta1";
 /// The annotation in which an HPA exported as `autoscaling/v1` keeps all metrics other than CPU.
 const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
 
-fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
+pub(crate) fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
     let mut metrics: Vec<Metric> = Vec::new();
     for metric in written {
         // A HorizontalPodAutoscaler may list the same metric twice.
@@ -60,12 +57,7 @@ fn named_metrics(written: &[Metric]) -> Vec<(String, Metric)> {
     names::generate(&metrics).into_iter().zip(metrics).collect()
 }
 
-/// Parses one object of either version. [`Spec::parse`] also reads the fields that are newer than release 0.1.0.
-pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
-    parse_spec(object)
-}
-
-fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
+pub(crate) fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
     let mut parsed = parse_as(object, &metric::SOURCES);
     let has_metrics = object.data.pointer("/spec/metrics/0").is_some() || object.data["spec"]["queue"].is_object();
     // Reject an HPA that was exported as `autoscaling/v1` with its metrics in an annotation. Otherwise the default CPU
@@ -78,12 +70,6 @@ fn parse_spec<S: DeserializeOwned>(object: &DynamicObject) -> Parsed<S> {
         parsed.spec = Err(SpecError::new("spec.metrics", why));
     }
     parsed
-}
-
-/// Converts a spec to a policy. `look_back` returns the lookback of the named metric's query; the caller supplies it
-/// because this crate has no PromQL parser.
-pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
-    Spec::from(spec.clone()).policy(look_back)
 }
 
 #[cfg(test)]

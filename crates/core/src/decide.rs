@@ -165,9 +165,12 @@ impl<'a> Pipeline<'a> {
     }
 
     fn spare_busy_pods(&mut self, wanted: Replicas) -> Replicas {
-        let Some(pods) = self.details.busy_pods.as_ref().filter(|_| wanted < self.base) else {
+        let Some(pods) = &self.details.busy_pods else {
             return wanted;
         };
+        if wanted >= self.base {
+            return wanted;
+        }
         let removal = pods.plan(self.base, wanted, self.observation.standing, self.now);
         self.trail.removal.insert(removal).allowed
     }

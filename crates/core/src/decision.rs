@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use crate::cap::CapStep;
 use crate::forecast::ForecastStep;
 use crate::policy::Target;
-use crate::queue::{self, QueueLoad};
+use crate::queue::{NAME as QUEUE, QueueLoad};
 use crate::ratio::Ratio;
 use crate::removal::Removal;
 pub use crate::replicas::{Direction, Rescale};
@@ -281,7 +281,7 @@ impl Decision {
     /// Returns the jobs and the slots of `spec.queue`, if `step` is its metric.
     pub fn queue_of(&self, step: &MetricStep) -> Option<&QueueLoad> {
         self.trail.findings.iter().find_map(|finding| match &finding.cause {
-            Cause::Queue(load) if step.metric == queue::NAME => Some(&**load),
+            Cause::Queue(load) if step.metric == QUEUE => Some(&**load),
             _ => None,
         })
     }

@@ -2,13 +2,14 @@
 //!
 //! [`summary`] and [`metric`] explain the replica count. [`limit`] explains why the count is not higher or lower.
 
+mod busy_pods;
 mod causes;
 mod limits;
 pub mod membership;
 mod metrics;
 mod planned;
 mod queue;
-mod removal;
+mod readings;
 mod sleep;
 
 use std::fmt::Write as _;
@@ -19,14 +20,14 @@ use crate::decision::{Asked, Basis, LimitCause, Rescale};
 use crate::history::{Contention, Restoration};
 use crate::{ChangeCause, Decision, Direction, Limit, Replicas, TargetKind};
 
+pub use busy_pods::{busy_pods_removed, pod_delay};
 pub use causes::cause;
 pub use limits::{cap, limit};
 pub use metrics::{
-    amount, blocking, estimated, metric, metric_of, metrics, reading, reading_in, reading_of, target, targets,
-    unusable_metrics, why_failed,
+    amount, blocking, estimated, metric, metric_of, metrics, reading_in, reading_of, target, targets, unusable_metrics,
 };
 pub use planned::{forecast, next_schedule, schedule, scheduled};
-pub use removal::{busy_pods_removed, pod_delay};
+pub use readings::{reading, why_failed};
 pub use sleep::last_replica;
 
 /// Explains a decision in one sentence: the action, the metric that drives it, and the limit that applies.
@@ -62,7 +63,7 @@ pub fn summary(decision: &Decision) -> String {
     if let Some(limit) = limit.filter(|_| blocker.is_none()) {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
-    for clause in removal::clauses(decision) {
+    for clause in busy_pods::clauses(decision) {
         put(&mut text, format_args!("; {clause}"));
     }
     if let Some(from) = runaway_start(decision) {
@@ -188,7 +189,7 @@ pub fn why(decision: &Decision, stored: Replicas) -> String {
     if let Some(limit) = cut {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
-    for clause in removal::clauses(decision) {
+    for clause in busy_pods::clauses(decision) {
         put(&mut text, format_args!("; {clause}"));
     }
     text.push_str(&altered(decision, stored));

@@ -21,7 +21,7 @@ use jiff::{SignedDuration, Span, Timestamp};
 
 pub use self::minutes::Minutes;
 use self::minutes::{minute_of, start_of};
-use crate::coverage::ended::LINGERS;
+use crate::probe::LINGERS;
 use crate::{MetricPolicy, Quantity, Reading, Replicas, Target};
 
 /// The number of earlier days that a forecast uses.

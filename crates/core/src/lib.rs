@@ -9,8 +9,9 @@
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
 
+mod backoff;
 pub mod cap;
-pub mod coverage;
+mod compat;
 pub mod decide;
 pub mod decision;
 pub mod explain;
@@ -22,6 +23,7 @@ pub mod membership;
 pub mod observation;
 pub mod per_pod;
 pub mod policy;
+pub mod probe;
 pub mod quantity;
 pub mod queue;
 pub mod ratio;
@@ -30,8 +32,12 @@ pub mod removal;
 pub mod replicas;
 mod rollout;
 pub mod schedule;
+mod standing;
 
-pub use coverage::{Coverage, Expected, Fill, ReplicasBefore};
+pub use backoff::Backoff;
+pub use compat::coverage;
+#[expect(deprecated, reason = "the paths are released")]
+pub use compat::{Coverage, Expected, Fill};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
 pub use finding::{Cause, Finding};
@@ -42,6 +48,7 @@ pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
+pub use probe::ReplicasBefore;
 pub use quantity::Quantity;
 pub use reading::{Evidence, Failure, FailureClass, PartialCause, Question, Reading};
 pub use replicas::{Direction, Replicas, Seconds};

@@ -10,6 +10,7 @@ use crate::per_pod::{Pod, PodSamples};
 use crate::removal::RemovalInput;
 pub use crate::rollout::Rollout;
 use crate::schedule::Scheduled;
+pub use crate::standing::Standing;
 use crate::{Finding, Reading, Replicas, Seconds};
 
 /// The inputs of one decision, apart from the policy and the history.
@@ -85,15 +86,6 @@ impl MetricReading {
 /// It is one interval, but at least five seconds, because the `Date` header has whole seconds and arrives with a delay.
 pub fn allowed_skew(interval: Seconds) -> SignedDuration {
     interval.duration().max(SignedDuration::from_secs(5))
-}
-
-/// Whether a decision is applied or only reported. This affects how it is recorded in the history (R14).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    /// The decision is applied: the mode is `Active`, and there is no conflicting writer.
-    Acts,
-    /// The decision is only reported, as in the mode `DryRun`.
-    Reports,
 }
 
 #[cfg(test)]

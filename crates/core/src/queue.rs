@@ -3,95 +3,18 @@
 //! The slots are the reading of an ordinary `averageValue` metric named [`NAME`], whose target value is the slots of
 //! one replica. So every later step of a decision treats a queue like any other metric.
 
+mod load;
+
+pub use self::load::{NAME, QueueLoad, QueuePart, QueuePolicy};
 use crate::{
     Cause, Details, Evidence, Finding, MetricPolicy, MetricReading, PartialCause, Quantity, Reading, Replicas, Seconds,
     WhenMissing,
 };
 
-/// The name of the queue's metric.
-pub const NAME: &str = "queue";
-
 const ONE: Quantity = Quantity::from_units(1);
 
 /// The slots of a queue that has work, but too little to measure. Any amount above 0 keeps the last replica.
 const LEAST_SLOTS: Quantity = Quantity::from_millis(1);
-
-/// One query of `spec.queue`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum QueuePart {
-    /// The number of jobs that wait.
-    Waiting,
-    /// The number of jobs in progress.
-    Running,
-    /// The jobs that end per second.
-    Completed,
-    /// The jobs that arrive per second.
-    Arrivals,
-    /// The mean duration of a job.
-    JobSecondsFrom,
-}
-
-impl QueuePart {
-    /// All parts.
-    pub const ALL: &[Self] = &[
-        Self::Waiting,
-        Self::Running,
-        Self::Completed,
-        Self::Arrivals,
-        Self::JobSecondsFrom,
-    ];
-
-    /// Returns the field's path in the spec, which is also the name of its reading. No metric's name has a dot.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Waiting => "queue.waiting",
-            Self::Running => "queue.running",
-            Self::Completed => "queue.completed",
-            Self::Arrivals => "queue.arrivals",
-            Self::JobSecondsFrom => "queue.jobSecondsFrom",
-        }
-    }
-
-    /// Returns the part with this [name](Self::name).
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|part| part.name() == name)
-    }
-}
-
-/// The validated settings of `spec.queue`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct QueuePolicy {
-    /// The time in which a backlog should be cleared.
-    pub drain: Seconds,
-    /// The duration of a job in seconds, while none can be measured.
-    pub job_seconds: Option<Quantity>,
-    /// The number of waiting jobs above which they count as work.
-    pub activation: Quantity,
-}
-
-/// The jobs of a queue, and the slots that they need. A number is `None` if its query is unset or unusable.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct QueueLoad {
-    /// The settings.
-    pub policy: QueuePolicy,
-    /// The number of jobs that wait.
-    pub waiting: Option<Quantity>,
-    /// The number of jobs in progress.
-    pub running: Option<Quantity>,
-    /// The jobs that end per second.
-    pub completed: Option<Quantity>,
-    /// The jobs that arrive per second.
-    pub arrivals: Option<Quantity>,
-    /// The duration of a job in seconds, as measured or else as configured.
-    pub job_seconds: Option<Quantity>,
-    /// The slots that the jobs in progress take, or that the arrivals keep busy.
-    pub busy: Option<Quantity>,
-    /// The number of jobs that must run at once.
-    pub slots: Quantity,
-}
 
 impl QueuePolicy {
     /// Creates the settings of a queue without a configured duration, in which any waiting job is work.

@@ -189,7 +189,8 @@ impl RemovalInput {
         let since = self.waiting_since.map_or(now, |since| since.min(now));
         let until = since.checked_add(self.max_wait.duration()).ok();
         let until = until.filter(|until| now < *until);
-        let (waits, is_dry_run) = (until.is_some(), standing == Standing::Reports);
+        let waits = until.is_some();
+        let is_dry_run = standing == Standing::Reports;
         let pods = self.pods.as_deref().unwrap_or_default();
         let step = match self.order {
             _ if self.pods.is_none() && waits => Step::unmarked(current, Delay::UnknownPods, []),

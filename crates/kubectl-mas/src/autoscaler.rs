@@ -10,8 +10,8 @@ use autoscaler_promql::PlannedQuery;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::convert::{self, Draft, Effect, HPA, Note, SCALED_OBJECT};
-use crate::manifest::Manifest;
+use crate::convert::{self, Draft, Effect, Note};
+use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::{Setting, field};
 

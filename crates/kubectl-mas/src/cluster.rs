@@ -13,8 +13,7 @@ use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 use self::connect::root_cause;
-use crate::convert::{HPA, SCALED_OBJECT};
-use crate::manifest::{AUTOSCALERS, Identity, Manifest};
+use crate::manifest::{AUTOSCALERS, HPA, Identity, Manifest, SCALED_OBJECT};
 
 const NOT_INSTALLED: &str = "the cluster has no MetricAutoscaler CRD: is the operator installed?";
 

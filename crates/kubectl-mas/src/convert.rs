@@ -5,7 +5,6 @@ mod cron;
 mod draft;
 mod hpa;
 mod keda;
-mod metadata;
 mod schedules;
 mod yaml;
 
@@ -15,14 +14,11 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
-pub(crate) use self::keda::kept::only_serves_metrics;
 use crate::cluster::Cluster;
 use crate::documents::{self, Document};
+use crate::manifest::{HPA, SCALED_OBJECT};
 use crate::selection::{Filter, Selection};
 use crate::{CommandOutput, waiting_jobs};
-
-pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
-pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 
 /// The metadata keys of KEDA's Prometheus trigger that can select a tenant.
 pub(crate) const TENANT_FIELDS: [&str; 4] = ["customHeaders", "namespace", "queryParameters", "cortexOrgID"];

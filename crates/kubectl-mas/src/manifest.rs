@@ -10,9 +10,11 @@ use autoscaler_api::KIND;
 use serde_json::Value;
 
 use self::lines::Lines;
-use crate::convert::{HPA, SCALED_OBJECT, only_serves_metrics};
 use crate::documents::{self, Document};
+use crate::keda_fields::only_serves_metrics;
 
+pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
+pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 pub(crate) const AUTOSCALERS: [&str; 3] = [KIND, HPA, SCALED_OBJECT];
 
 const RENDER_FIRST: &str = ". If this is a Helm template, pipe the output of helm template into -f -";

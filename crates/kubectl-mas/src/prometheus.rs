@@ -1,21 +1,20 @@
-//! Access to the user's Prometheus: the connection flags, query helpers and error messages.
+//! Access to the user's Prometheus: the connection flags and error messages.
 
 mod discovery;
 mod service;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Error, Result, anyhow, ensure};
 use autoscaler_core::FailureClass;
 use autoscaler_promql::archive::{Archive, Matrix, Points, Refusal};
-use autoscaler_promql::{ClientCertificate, SourceConfig, When, label, user_input};
+use autoscaler_promql::{ClientCertificate, SourceConfig, When, user_input};
 use jiff::{SignedDuration, Timestamp};
-use serde_json::json;
 
 use self::service::Service;
 use crate::cluster::Cluster;
+use crate::promql::split_url;
 
 /// The size limit of a response.
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
@@ -79,18 +78,6 @@ impl Server {
                 .iter()
                 .any(|service| service.has_host(host, namespace) && service.path.trim_matches('/') == path)
     }
-}
-
-/// Returns the host with its port, and the path of a URL. The path can select a tenant. Credentials are left out.
-pub(crate) fn split_url(url: &str) -> (&str, &str) {
-    let rest = url.trim().split_once("://").map_or(url.trim(), |(_, rest)| rest);
-    let rest = rest
-        .rsplit('@')
-        .next()
-        .and_then(|rest| rest.split(['?', '#']).next())
-        .unwrap_or_default();
-    rest.split_once('/')
-        .map_or((rest, ""), |(host, path)| (host, path.trim_matches('/')))
 }
 
 impl Flags {
@@ -224,24 +211,4 @@ pub(crate) async fn scrape_interval(
         }
     }
     Ok(None)
-}
-
-/// Wraps a query in parentheses. If the query may end in a comment, puts the closing parenthesis on a new line.
-pub(crate) fn bracketed(query: &str) -> String {
-    format!("({}{})", query.trim(), if query.contains('#') { "\n" } else { "" })
-}
-
-/// Restricts a query to the series with these labels (R30), so that Prometheus does not send all the others.
-pub(crate) fn picked(query: &str, labels: Option<&BTreeMap<String, String>>) -> String {
-    let Some(labels) = labels else { return query.to_owned() };
-    let with = |series, (name, value): (&String, &String)| {
-        format!(
-            r#"label_replace({series}, {}, {}, "", "")"#,
-            json!(name),
-            json!(value.replace('$', "$$"))
-        )
-    };
-    let names = labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ");
-    let one = labels.iter().fold("vector(1)".to_owned(), with);
-    format!("{} and on ({names}) {one}", bracketed(query))
 }

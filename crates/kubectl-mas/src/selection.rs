@@ -12,9 +12,8 @@ use kube::core::{Selector, SelectorExt};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::convert::{HPA, SCALED_OBJECT};
 use crate::documents;
-use crate::manifest::{self, AUTOSCALERS, Manifest};
+use crate::manifest::{self, AUTOSCALERS, HPA, Manifest, SCALED_OBJECT};
 
 /// The short name of each kind of autoscaler.
 const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJECT)];

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use autoscaler_api::MembershipProfileSpec;
 use autoscaler_api::profile::{Asked, CredentialRule, HttpMethod, Recipient, StepUndo, TlsRule};
-use autoscaler_core::membership::{GateTime, Outliving, Profile};
+use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with};
+use jiff::Timestamp;
 
 use crate::expression::Expression;
 use crate::template::Template;
@@ -99,6 +100,11 @@ impl Compiled {
     /// Returns the part of the profile that the core's state machine needs.
     pub fn machine(&self) -> &Profile {
         &self.0.machine
+    }
+
+    /// Decides the next step of an operation with this profile.
+    pub fn advance(&self, operation: &Operation, event: &Event, now: Timestamp) -> Step {
+        step_with(operation, event, self.machine(), &self.outliving(), now)
     }
 
     /// Returns the drain steps whose effect outlives the member's pod, such as an entry in an exclusion list. The

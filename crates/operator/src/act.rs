@@ -100,14 +100,13 @@ impl Acted {
 pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Plan) -> Acted {
     match plan {
         Plan::Follow(decided) => {
-            let change = decided.decision.change();
-            let effect = match change.filter(|_| decided.seen.mode == Mode::Active) {
-                Some(change) => {
+            let effect = match decided.decision.change() {
+                Some(change) if decided.seen.mode == Mode::Active => {
                     let attempt = attempt_for_decision(&decided, change);
                     let max_wait = max_queue_wait(&decided.decision);
                     write(context, autoscaler, &decided.seen.target, attempt, max_wait).await
                 }
-                None => Effect::Held,
+                Some(_) | None => Effect::Held,
             };
             Acted::Decided { decided, effect }
         }
@@ -183,7 +182,8 @@ async fn write(
     if let Err(denied) = autoscaler.memory.denied_write.check(&attempt.to, retries) {
         return Effect::Failed(denied);
     }
-    let (priority, before) = (priority(autoscaler, &attempt), autoscaler.queue_entry.waited);
+    let priority = priority(autoscaler, &attempt);
+    let before = autoscaler.queue_entry.waited;
     let Some(placed) = queueing::wait(context, autoscaler, priority).await else {
         return Effect::Queued;
     };
@@ -276,7 +276,8 @@ async fn compare_and_write(
     to: Replicas,
 ) -> Result<ScaleOutcome, TargetError> {
     let spec = autoscaler.snapshot.spec().expect("a decision requires a parsed spec");
-    let (reference, namespace) = (&spec.scale_target_ref, &autoscaler.snapshot.namespace);
+    let reference = &spec.scale_target_ref;
+    let namespace = &autoscaler.snapshot.namespace;
     let target = context.targets.through(&context.guard, reference, namespace).await?;
     // A rollout that began after the decision blocks a scale-down (R18).
     let is_locked =

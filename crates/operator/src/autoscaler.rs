@@ -3,11 +3,11 @@
 //! An evaluation borrows `memory` and `pods`, a status write borrows `status`, and a membership check borrows
 //! [`MembershipParts`].
 
+pub(crate) mod busy_pods;
 pub(crate) mod membership;
 pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
-pub(crate) mod pod_selection;
 pub(crate) mod queue_entry;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
@@ -24,10 +24,10 @@ use autoscaler_core::{Change, Continuity, Seconds, explain};
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
+use self::busy_pods::BusyPodsState;
 use self::membership::MembershipState;
 use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
-use self::pod_selection::PodSelection;
 use self::queue_entry::QueueEntry;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
@@ -58,7 +58,7 @@ pub(crate) struct Autoscaler {
     /// The forecasts of the metrics, and their range queries in progress.
     pub forecasts: Forecasts,
     /// The marks and the wait of `spec.busyPods`.
-    pub selection: Option<Box<PodSelection>>,
+    pub busy_pods: Option<Box<BusyPodsState>>,
     /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
     /// The stored status, and the state of pending status writes.
@@ -113,7 +113,7 @@ impl Autoscaler {
             memory.unconfirmed = unfinished(&membership, now);
         }
         Self {
-            selection: PodSelection::from_status(status, now).map(Box::new),
+            busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
             had_value: Vec::new(),
             memory,

@@ -2,9 +2,10 @@
 //! slow range query never delays an evaluation. Nothing is stored, because the source has the history.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use autoscaler_core::forecast::{Forecast, Forecaster, Horizon, LIFETIME, Minutes, NoForecast};
-use autoscaler_core::{Failure, FailureClass, MetricPolicy, Reading};
+use autoscaler_core::{Backoff, Failure, FailureClass, MetricPolicy, Reading};
 use autoscaler_promql::{PlannedQuery, Prometheus};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
@@ -15,10 +16,10 @@ const REFRESH: SignedDuration = LIFETIME.saturating_sub(SignedDuration::from_hou
 /// The age at which a history with too few days is fetched again, because the source may have been restored meanwhile.
 const REFRESH_IF_SHORT: SignedDuration = SignedDuration::from_hours(1);
 /// The delay before the first retry of a failed range query. It doubles with each failure.
-const FIRST_RETRY_DELAY: SignedDuration = SignedDuration::from_secs(5);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// The longest delay, unless the query itself causes the failure. Such a failure lasts, and each attempt can be costly
 /// for the source, so its delay grows up to [`REFRESH`].
-const MAX_RETRY_DELAY: SignedDuration = SignedDuration::from_mins(15);
+const MAX_RETRY_DELAY: Duration = Duration::from_mins(15);
 
 /// The reason why a metric has no forecast at the moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +59,7 @@ struct MetricForecast {
     /// The time at which the last fetch ended.
     fetched: Option<Timestamp>,
     /// The error of the last fetch, and the delay before the next.
-    failure: Option<(Failure, SignedDuration)>,
+    failure: Option<(Failure, Duration)>,
     /// Whether the metric's last instant query failed.
     is_source_failing: bool,
 }
@@ -119,11 +120,15 @@ impl MetricForecast {
         self.collect_fetch(now);
         let wait = match (&self.failure, &self.forecaster) {
             (Some((_, delay)), _) => *delay,
-            (None, Some(forecaster)) if forecaster.is_expired(now) => SignedDuration::ZERO,
-            (None, Some(forecaster)) if forecaster.has_history() => REFRESH,
-            (None, _) => REFRESH_IF_SHORT,
+            (None, Some(forecaster)) if forecaster.is_expired(now) => Duration::ZERO,
+            (None, Some(forecaster)) if forecaster.has_history() => REFRESH.unsigned_abs(),
+            (None, _) => REFRESH_IF_SHORT.unsigned_abs(),
         };
-        if self.fetch.is_none() && self.fetched.is_none_or(|at| now.duration_since(at).abs() >= wait) {
+        if self.fetch.is_none()
+            && self
+                .fetched
+                .is_none_or(|at| now.duration_since(at).unsigned_abs() >= wait)
+        {
             self.fetch = Some(start_fetch(request, now));
         }
     }
@@ -151,27 +156,29 @@ impl MetricForecast {
         match result.unwrap_or(Err(Failure::of(FailureClass::Internal))) {
             Ok(forecaster) => (self.forecaster, self.failure) = (Some(forecaster), None),
             Err(failure) => {
-                let delay = self.failure.as_ref().map_or(FIRST_RETRY_DELAY, |(_, delay)| *delay * 2);
-                let delay = delay.min(self.max_retry_delay(failure.class));
+                let delay = self
+                    .backoff(failure.class)
+                    .after(self.failure.as_ref().map(|(_, delay)| *delay));
                 self.failure = Some((failure, delay));
             }
         }
     }
 
-    fn max_retry_delay(&self, class: FailureClass) -> SignedDuration {
+    fn backoff(&self, class: FailureClass) -> Backoff {
         use FailureClass::{AnswerTooLarge, BadQuery, Execution, Timeout, WrongResultType};
 
         let is_caused_by_query = [AnswerTooLarge, BadQuery, Execution, Timeout, WrongResultType].contains(&class);
         if is_caused_by_query && !self.is_source_failing {
-            REFRESH
+            Backoff::new(FIRST_RETRY_DELAY, REFRESH.unsigned_abs())
         } else {
-            MAX_RETRY_DELAY
+            Backoff::new(FIRST_RETRY_DELAY, MAX_RETRY_DELAY)
         }
     }
 }
 
 fn start_fetch(request: Request<'_>, now: Timestamp) -> AbortOnDropHandle<Result<Forecaster, Failure>> {
-    let (policy, query) = (request.policy.clone(), request.query.clone());
+    let policy = request.policy.clone();
+    let query = request.query.clone();
     let Request { horizon, client, .. } = request;
     AbortOnDropHandle::new(tokio::spawn(async move {
         let period = horizon.history_period(now);

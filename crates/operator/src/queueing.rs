@@ -26,7 +26,8 @@ use crate::context::Context;
 /// `None` if the wait is cancelled first: the next evaluation becomes due, the autoscaler is edited, or the leadership
 /// term ends.
 pub(crate) async fn wait(context: &Context, autoscaler: &mut Autoscaler, priority: Priority) -> Option<Box<Context>> {
-    let (began, queue_entry) = (Instant::now(), &autoscaler.queue_entry);
+    let began = Instant::now();
+    let queue_entry = &autoscaler.queue_entry;
     let since = queue_entry.age().unwrap_or(began);
     let due = async {
         match queue_entry.until {

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use crate::act::{Acted, Effect, act};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
+use crate::busy_pods::update_marks;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
@@ -20,7 +21,6 @@ use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::observe::{Input, Seen, observe};
 use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::{explain_empty_results, read_all};
-use crate::marking::update_marks;
 use crate::membership;
 use crate::own_metrics::EvaluationOutcome;
 use crate::report::{report, report_membership_check};
@@ -76,7 +76,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
-        if autoscaler.selection.is_some() {
+        if autoscaler.busy_pods.is_some() {
             Box::pin(update_marks(context, autoscaler, &acted)).await;
         }
         let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
@@ -123,8 +123,11 @@ async fn evaluate(
         now,
     };
     let observed = Box::pin(observe(input, &mut autoscaler.memory, &mut autoscaler.pods));
-    let observed = stop.run_until_cancelled(observed).await;
-    let mut seen = match observed.filter(|_| !stop.is_cancelled())? {
+    let observed = stop.run_until_cancelled(observed).await?;
+    if stop.is_cancelled() {
+        return None;
+    }
+    let mut seen = match observed {
         Ok(seen) => seen,
         Err(blocked) => {
             return Some(Plan::blocked(
@@ -195,8 +198,9 @@ pub(crate) async fn poll_members_while<T>(
     let before = autoscaler.memory.history.last_replicas;
     let mut response = pin!(stop.run_until_cancelled(response));
     let response = loop {
-        let Some(due) = autoscaler.membership.due().filter(|_| autoscaler.membership.is_busy()) else {
-            break response.await;
+        let due = match autoscaler.membership.due() {
+            Some(due) if autoscaler.membership.is_busy() => due,
+            Some(_) | None => break response.await,
         };
         tokio::select! {
             biased;
@@ -210,7 +214,10 @@ pub(crate) async fn poll_members_while<T>(
             break response;
         }
     };
-    let response = response.filter(|_| !stop.is_cancelled())?;
+    let response = response?;
+    if stop.is_cancelled() {
+        return None;
+    }
     let resized = autoscaler
         .memory
         .history

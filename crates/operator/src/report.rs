@@ -28,7 +28,8 @@ use status::ConditionChange;
 /// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
 /// memory, because thousands of autoscalers may wait for the API server at once.
 pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
-    let (outcome, now) = (outcome(&acted), acted.at());
+    let outcome = outcome(&acted);
+    let now = acted.at();
     if grace::withhold(autoscaler, &acted) {
         gauge(context, autoscaler, &acted, &autoscaler.status.newest().conditions);
         note_membership_check(context, autoscaler);
@@ -52,7 +53,8 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     if std::mem::replace(&mut autoscaler.status.mode, mode) != mode {
         autoscaler.status.mark_pending();
     }
-    let (accepted, unaccepted) = (autoscaler.status.accepted(), autoscaler.status.unaccepted());
+    let accepted = autoscaler.status.accepted();
+    let unaccepted = autoscaler.status.unaccepted();
     let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
     log(autoscaler, acted, &changes);
@@ -64,10 +66,8 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
 /// Logs a membership check, updates the operator's metrics, and queues the status and events. Returns the current time.
 fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Timestamp {
     let now = autoscaler.now(&context.clock);
-    let (accepted, next) = (
-        autoscaler.status.accepted(),
-        status::after_membership_check(autoscaler, now),
-    );
+    let accepted = autoscaler.status.accepted();
+    let next = status::after_membership_check(autoscaler, now);
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
     log_changes(&autoscaler.snapshot, &autoscaler.membership, &changes);
     let conditions = next.conditions.iter().map(condition).collect();
@@ -115,7 +115,8 @@ fn why(acted: &Acted, to: Replicas) -> String {
 
 /// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
-    let (namespace, name) = (&autoscaler.snapshot.namespace, &autoscaler.snapshot.name);
+    let namespace = &autoscaler.snapshot.namespace;
+    let name = &autoscaler.snapshot.name;
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         let why = format!("{why} (the API server had not responded to the write)");
         log_scaled(&autoscaler.snapshot, *from, *to, &why);
@@ -132,12 +133,15 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
 }
 
 fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[ConditionChange]) {
-    let (namespace, name) = (&snapshot.namespace, &snapshot.name);
+    let namespace = &snapshot.namespace;
+    let name = &snapshot.name;
     for event in membership.report().into_iter().flat_map(|report| &report.events) {
         tracing::info!(%namespace, %name, what = event.note(), "members");
     }
     for change in changes {
-        let (condition, reason, detail) = (change.condition, &change.reason, &change.message);
+        let condition = change.condition;
+        let reason = &change.reason;
+        let detail = &change.message;
         match (change.good, change.causes_event) {
             (true, _) => tracing::info!(%namespace, %name, condition, %reason, "condition changed"),
             // Log at info level, because this is not a problem. Examples are a limit that varies with the load, and a
@@ -160,7 +164,8 @@ fn gauge(context: &Context, autoscaler: &Autoscaler, acted: &Acted, conditions: 
         readings: acted.decided().map(readings).unwrap_or_default(),
     };
     let conditions = conditions.iter().map(condition).collect();
-    let (name, uid) = (name(&autoscaler.snapshot), &autoscaler.snapshot.uid);
+    let name = name(&autoscaler.snapshot);
+    let uid = &autoscaler.snapshot.uid;
     context
         .metrics
         .show(name, uid, gauges, conditions, operation(&autoscaler.membership));

@@ -152,7 +152,10 @@ async fn patch(
     stored: &StoredStatus,
     next: Value,
 ) -> Result<String, CallError> {
-    let (namespace, name, uid, version) = (&snapshot.namespace, &snapshot.name, &snapshot.uid, snapshot.version);
+    let namespace = &snapshot.namespace;
+    let name = &snapshot.name;
+    let uid = &snapshot.uid;
+    let version = snapshot.version;
     let body = json!({
         "apiVersion": format!("{GROUP}/{version}"),
         "kind": KIND,
@@ -160,7 +163,8 @@ async fn patch(
         "status": next,
     });
     let api = resources::in_version(&context.client, version, Some(namespace));
-    let (parameters, patch) = (PatchParams::apply(FIELD_MANAGER).force(), Patch::Apply(&body));
+    let parameters = PatchParams::apply(FIELD_MANAGER).force();
+    let patch = Patch::Apply(&body);
     let written = api.patch_status(name, &parameters, &patch);
     let written = context.guard.write("write status", written).await?;
     Ok(written.metadata.resource_version.unwrap_or_default())

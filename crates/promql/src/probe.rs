@@ -7,18 +7,18 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::Failure;
-use autoscaler_core::coverage::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
+use autoscaler_core::probe::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
+use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
 
 mod pods;
 mod rows;
 
-pub(crate) use pods::{OwnPods, escaped, matchers, per_pod_matchers, quoted};
-pub use pods::{PodNames, label};
+pub(crate) use pods::{OwnPods, matchers, per_pod_matchers};
 use rows::{ROW, SAMPLES, malformed};
 pub(crate) use rows::{Row, Rows, row};
 

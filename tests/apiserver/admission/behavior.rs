@@ -177,8 +177,8 @@ async fn pasting_the_defaults_of_an_hpa_does_not_change_the_behavior() {
     assert_eq!(printed["scaleUp"]["tolerance"], "50m", "{printed}");
 
     let policy_of = |stored: Value| {
-        let spec = serde_json::from_value(stored["spec"].clone()).unwrap();
-        autoscaler_api::policy(&spec, |_| autoscaler_core::Seconds::new(60)).unwrap()
+        let spec: autoscaler_api::v1beta1::Spec = serde_json::from_value(stored["spec"].clone()).unwrap();
+        spec.policy(|_| autoscaler_core::Seconds::new(60)).unwrap()
     };
     let pasted = policy_of(submit(&autoscaler_with("behavior", printed)).await.unwrap());
     let ours = policy_of(submit(&autoscaler_with("behavior", given)).await.unwrap());

@@ -1,4 +1,4 @@
-//! Measures the guarantees that `docs/guide/stateful.md` gives for membership operations. `make membership-numbers`
+//! Measures the guarantees that `docs/benchmarks.md` gives for membership operations. `make membership-numbers`
 //! prints them as one table, and fails if one is violated. The data comes from a cycle from 5 members to 3 and back,
 //! the crash walk (`walk.rs`), and aborted operations (`midway.rs`).
 //!

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerSpec;
+use autoscaler_api::v1beta1::Spec;
 use autoscaler_core::{Policy, Seconds};
 use serde_json::{Value, json};
 
@@ -188,8 +188,8 @@ impl Case {
     /// Returns the core's policy for the equivalent `MetricAutoscaler`.
     pub(crate) fn policy(&self) -> Policy {
         let spec = self.autoscaler(&json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": self.name}));
-        let spec: MetricAutoscalerSpec = serde_json::from_value(spec).expect("the spec matches the CRD");
-        let mut policy = autoscaler_api::convert::policy(&spec, |_| Seconds::new(60)).expect("the spec is valid");
+        let spec: Spec = serde_json::from_value(spec).expect("the spec matches the CRD");
+        let mut policy = spec.policy(|_| Seconds::new(60)).expect("the spec is valid");
         if self.behavior.is_none() {
             policy.scale_down.window = Seconds::new(DOWNSCALE_STABILIZATION);
         }

@@ -3,8 +3,8 @@
 
 use std::sync::LazyLock;
 
-use autoscaler_api::policy;
 use autoscaler_api::status::MAX_HISTORY;
+use autoscaler_api::v1beta1::Spec;
 use autoscaler_core::{
     Change, ChangeCause, Continuity, Evidence, History, MetricReading, Observation, Policy, Quantity, Reading,
     Replicas, Seconds, Standing, Stored, decide,
@@ -69,8 +69,8 @@ static POLICY: LazyLock<Policy> = LazyLock::new(|| {
         "metrics": [{"name": "rate", "prometheus": {"query": "rate"}, "target": {"averageValue": 1}}],
         "behavior": {"scaleUp": longest, "scaleDown": longest},
     });
-    let spec = serde_json::from_value(spec).expect("the spec is well-formed");
-    policy(&spec, |_| Seconds::new(300)).expect("the spec is valid")
+    let spec: Spec = serde_json::from_value(spec).expect("the spec is well-formed");
+    spec.policy(|_| Seconds::new(300)).expect("the spec is valid")
 });
 
 fn observation(replicas: Replicas) -> Observation {

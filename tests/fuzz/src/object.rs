@@ -2,18 +2,19 @@
 //! an accepted spec must give a policy with valid bounds.
 
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::{parse, policy, v1beta1};
+use autoscaler_api::v1beta1;
 use autoscaler_core::Seconds;
 use kube::core::DynamicObject;
 
 /// Checks one input as an object of both API versions.
+#[expect(deprecated, reason = "the parser of v1alpha1 is still released")]
 pub fn run(input: &[u8]) {
     let Ok(object) = serde_json::from_slice::<DynamicObject>(input) else {
         return;
     };
-    let alpha = parse(&object)
+    let alpha = autoscaler_api::parse(&object)
         .spec
-        .and_then(|spec| policy(&spec, |_| Seconds::new(300)));
+        .and_then(|spec| autoscaler_api::policy(&spec, |_| Seconds::new(300)));
     let beta = v1beta1::Spec::parse(&object)
         .spec
         .and_then(|spec| spec.policy(|_| Seconds::new(300)));

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use autoscaler_core::coverage::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
+use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use autoscaler_promql::checks::{self, HISTORY, Store};

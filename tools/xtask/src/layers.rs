@@ -10,9 +10,9 @@ const OPERATOR: &str = "crates/operator/src";
 
 /// Each module, from the top layer down, with the lower modules that it may import.
 const LAYERS: &str = "
-    controller: reconcile marking report act evaluate autoscaler context profiles scrape_phases sources metrics_api workload leader admin api_server health own_metrics args clock
-    reconcile: marking report act evaluate membership autoscaler context throttle own_metrics
-    marking: act evaluate queueing autoscaler context workload api_server
+    controller: reconcile busy_pods report act evaluate autoscaler context profiles scrape_phases sources metrics_api workload leader admin api_server health own_metrics args clock
+    reconcile: busy_pods report act evaluate membership autoscaler context throttle own_metrics
+    busy_pods: act evaluate queueing autoscaler context workload api_server
     report: act evaluate queueing status_store autoscaler forecasts context workload api_server own_metrics
     act: evaluate queueing status_store autoscaler context workload api_server own_metrics
     evaluate: autoscaler forecasts context sources metrics_api workload api_server args
@@ -40,7 +40,7 @@ const LAYERS: &str = "
 ";
 
 /// The modules that write to workloads or send credentials. They must not use `workload::pods`, which may return pods
-/// that the target does not own (R10). `marking` uses it, but gets the UIDs only of pods that the target controls.
+/// that the target does not own (R10). `busy_pods` uses it, but gets the UIDs only of pods that the target controls.
 const WRITERS: [&str; 2] = ["act", "membership"];
 const PODS: &str = "workload::pods";
 

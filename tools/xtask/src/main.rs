@@ -1,11 +1,12 @@
 //! `xtask generate` (`make generate`) writes `crds/` and the generated pages of `docs/reference/`.
 //!
 //! `xtask check` (`make verify`) writes nothing. It fails if a generated file is stale, a rule has no test, an import
-//! violates the operator's layers, the chart differs from `config/`, or the docs have a broken link or test marker.
+//! violates the operator's layers or closes a cycle, the chart differs from `config/`, or the docs have a broken link or test marker.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "this is a command-line tool")]
 
 mod chart;
+mod cycles;
 mod docs;
 mod generated;
 mod layers;
@@ -63,6 +64,7 @@ fn check(root: &Path) -> Result<ExitCode> {
     let violations = [
         rules::violations(root)?,
         layers::violations(root)?,
+        cycles::violations(root)?,
         chart::differences(root)?,
         docs::violations(root)?,
     ]

@@ -5,7 +5,7 @@ use autoscaler_core::policy::Source;
 use autoscaler_core::{Seconds, Target, TargetKind};
 use kube::core::Selector;
 
-use super::metrics::target_from_quantity;
+use super::target_from_quantity;
 use crate::v1beta1::source::PATH_MESSAGE;
 use crate::v1beta1::{ContainerResourceMetric, HpaSource, HpaTarget, MetricIdentifier, ResourceMetric, TargetType};
 use crate::{IntOrQuantity, SpecError};

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
-use autoscaler_core::{MetricPolicy, PolicyError, Quantity, Seconds, Target, TargetKind};
+use autoscaler_core::{MetricPolicy, Quantity, Seconds, Target, TargetKind};
 
-use super::{check_count, hpa, not_negative, quantity, queue, seconds};
+use super::{check_count, hpa, not_negative, queue, seconds, target_from_quantity};
 use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY, MAX_SELECTOR_ENTRIES};
 use crate::v1beta1::{self, Metric, PrometheusMetric, SERIES_OR_PER_POD};
 use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, WhenMissing, WhenNan};
@@ -136,16 +136,6 @@ fn query_target(path: &str, name: &str, metric: &Metric, prometheus: &Prometheus
         ));
     }
     target_from_quantity(&format!("{path}.{field}"), name, kind, &amount)
-}
-
-pub(super) fn target_from_quantity(
-    path: &str,
-    name: &str,
-    kind: TargetKind,
-    amount: &IntOrQuantity,
-) -> Result<Target, SpecError> {
-    Target::new(name, kind, quantity(path, amount)?)
-        .map_err(|error: PolicyError| SpecError::new(path, error.to_string()))
 }
 
 fn check_query(path: &str, prometheus: &PrometheusQuery) -> Result<(), SpecError> {

@@ -4,8 +4,7 @@ use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::queue::{NAME, QueuePolicy};
 use autoscaler_core::{MetricPolicy, Quantity, Seconds, TargetKind, WhenNan};
 
-use super::metrics::target_from_quantity;
-use super::{check_count, in_range, not_negative, seconds};
+use super::{check_count, in_range, not_negative, seconds, target_from_quantity};
 use crate::limits::{MAX_DAY_SECONDS, MAX_JOBS_PER_REPLICA, MAX_QUERY};
 use crate::v1beta1::{QUEUE_FORMS, Queue};
 use crate::{IntOrQuantity, SpecError};

@@ -14,7 +14,7 @@ fn metric() -> Value {
     json!({"name": "rate", "prometheus": {"query": "sum(rate(m[1m]))"}, "target": {"averageValue": 100}})
 }
 
-fn spec_with(change: impl FnOnce(&mut Value)) -> MetricAutoscalerSpec {
+fn spec_with(change: impl FnOnce(&mut Value)) -> v1beta1::Spec {
     let mut spec = json!({
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
         "maxReplicas": 10,
@@ -25,7 +25,7 @@ fn spec_with(change: impl FnOnce(&mut Value)) -> MetricAutoscalerSpec {
 }
 
 fn policy_of(change: impl FnOnce(&mut Value)) -> Result<Policy, SpecError> {
-    policy(&spec_with(change), |_| Seconds::new(60))
+    spec_with(change).policy(|_| Seconds::new(60))
 }
 
 fn scale_up(rules: Value) -> CoreRules {
@@ -214,10 +214,9 @@ fn each_metric_gets_its_own_lookback() {
         let other = json!({"name": "other", "prometheus": {"query": "x"}, "target": {"value": 1}});
         spec["metrics"] = json!([metric(), other]);
     });
-    let policy = policy(&spec, |metric| {
-        Seconds::new(if metric.name == "other" { 300 } else { 60 })
-    })
-    .unwrap();
+    let policy = spec
+        .policy(|name| Seconds::new(if name == "other" { 300 } else { 60 }))
+        .unwrap();
     let look_backs: Vec<Seconds> = policy.metrics.iter().map(|metric| metric.look_back).collect();
     assert_eq!(look_backs, [Seconds::new(60), Seconds::new(300)]);
 }

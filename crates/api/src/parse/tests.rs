@@ -4,6 +4,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::v1beta1::Spec;
 
 fn object(spec: &Value, status: &Value) -> DynamicObject {
     serde_json::from_value(json!({
@@ -28,13 +29,16 @@ fn spec() -> Value {
 
 #[test]
 fn valid_object_is_parsed_with_its_status() {
-    let parsed = parse(&object(
+    let parsed = Spec::parse(&object(
         &spec(),
         &json!({"lastReplicas": 3, "targetUID": "u9", "lastScaleTime": "2026-11-22T10:00:00Z"}),
     ));
     let (spec, status) = (parsed.spec.unwrap(), parsed.status.unwrap());
     assert_eq!(spec.min_replicas, 2);
-    assert_eq!(spec.metrics[0].target.average_value, Some("60m".into()));
+    assert_eq!(
+        spec.metrics[0].target.clone().unwrap().average_value,
+        Some("60m".into())
+    );
     assert_eq!(parsed.reference.as_ref(), Some(&spec.scale_target_ref));
     assert_eq!(
         (status.last_replicas, status.target_uid.as_deref()),
@@ -53,8 +57,8 @@ fn metric_of_unknown_kind_keeps_only_its_name() {
         "whenMissing": "Guess",
     });
     spec["metrics"].as_array_mut().unwrap().push(future);
-    let parsed = parse(&object(&spec, &Value::Null)).spec.unwrap();
-    assert_eq!(parsed.metrics[1].name, "cpu");
+    let parsed = Spec::parse(&object(&spec, &Value::Null)).spec.unwrap();
+    assert_eq!(parsed.metrics[1].name.as_deref(), Some("cpu"));
     assert_eq!(parsed.metrics[1].prometheus, None);
 }
 
@@ -63,14 +67,14 @@ fn parser_ignores_unknown_fields_from_a_newer_crd() {
     let mut spec = spec();
     spec["membership"] = json!({"profileName": "vernemq"});
     spec["metrics"][0]["prometheus"]["sourceName"] = json!("tenant-a");
-    let parsed = parse(&object(&spec, &json!({"forecast": {"replicas": "many"}})));
+    let parsed = Spec::parse(&object(&spec, &json!({"forecast": {"replicas": "many"}})));
     assert!(parsed.spec.is_ok());
     assert_eq!(parsed.status_error, None);
 }
 
 #[test]
 fn invalid_status_field_is_dropped_and_reported_and_others_are_kept() {
-    let parsed = parse(&object(&spec(), &json!({"lastReplicas": "three", "targetUID": "u9"})));
+    let parsed = Spec::parse(&object(&spec(), &json!({"lastReplicas": "three", "targetUID": "u9"})));
     let status = parsed.status.unwrap();
     assert_eq!((status.last_replicas, status.target_uid.as_deref()), (None, Some("u9")));
     let error = parsed.status_error.unwrap();
@@ -86,7 +90,7 @@ fn m9_operation_is_kept_despite_invalid_spec_and_status_fields() {
     let mut spec = spec();
     spec["mode"] = json!("Cautious");
     let status = json!({"operation": operation, "membership": {"goal": "four"}, "conditions": "none"});
-    let parsed = parse(&object(&spec, &status));
+    let parsed = Spec::parse(&object(&spec, &status));
     assert!(parsed.spec.is_err() && parsed.status_error.is_some());
     assert_eq!(parsed.reference.unwrap().name, "web");
     assert_eq!(json!(parsed.status.unwrap().operation), operation);
@@ -97,7 +101,7 @@ fn m9_operation_is_kept_despite_invalid_spec_and_status_fields() {
 #[case(json!({"record": {"version": 2}, "id": "at-5"}), "")]
 #[case(json!("leaving"), "")]
 fn m9_malformed_status_operation_is_reported_but_not_dropped(#[case] operation: Value, #[case] record: &str) {
-    let parsed = parse(&object(&spec(), &json!({"operation": operation})));
+    let parsed = Spec::parse(&object(&spec(), &json!({"operation": operation})));
     assert_eq!(parsed.status.unwrap().operation.unwrap().record, record);
     let error = parsed.status_error.unwrap().to_string();
     assert!(error.starts_with("status.operation"), "{error}");
@@ -105,7 +109,7 @@ fn m9_malformed_status_operation_is_reported_but_not_dropped(#[case] operation: 
 
 #[test]
 fn status_that_is_not_an_object_is_dropped_and_reported() {
-    let parsed = parse(&object(&spec(), &json!([1])));
+    let parsed = Spec::parse(&object(&spec(), &json!([1])));
     assert_eq!(parsed.status, None);
     let error = parsed.status_error.unwrap();
     assert_eq!(error.path, "status");
@@ -128,7 +132,7 @@ fn unparsable_spec_field_gives_an_error_with_its_path() {
     let messages = cases.map(|(field, value, path)| {
         let mut spec = spec();
         *spec.pointer_mut(field).unwrap() = value;
-        let error = parse(&object(&spec, &Value::Null)).spec.unwrap_err();
+        let error = Spec::parse(&object(&spec, &Value::Null)).spec.unwrap_err();
         assert_eq!(error.path, path);
         error.to_string()
     });
@@ -140,7 +144,7 @@ fn an_object_without_a_spec_is_an_error() {
     let mut object = object(&spec(), &Value::Null);
     let messages = [json!({}), json!({"spec": null})].map(|data| {
         object.data = data;
-        let error = parse(&object).spec.unwrap_err();
+        let error = Spec::parse(&object).spec.unwrap_err();
         assert_eq!(error.path, "spec");
         error.to_string()
     });

@@ -1,4 +1,5 @@
-//! Derives the `v1beta1` version of the CRD from the `v1alpha1` version.
+//! Generates the `v1beta1` version of the CRD from [`Spec`] and [`Status`]. The fields that both versions share keep the
+//! schema of `v1alpha1`, whose released types declare it.
 //!
 //! It also adds the `v1beta1` fields to the `v1alpha1` schema. All objects are stored as `v1alpha1`, and the API server
 //! prunes any field that the storage version does not declare.
@@ -9,11 +10,9 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::AddNullable;
 use serde_json::{Value, json};
 
-use super::{BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, OwnerCheck, Queue, Schedule, VERSION, obsolete};
-use crate::Mode;
-use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
+use super::obsolete::{self, ONLY_OF_AN_HPA};
+use super::{Spec, Status, VERSION};
 use crate::parse::unseen_status;
-use crate::schema::ONLY_OF_AN_HPA;
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
 const RULES: [(&str, &str, &str); 9] = [
@@ -75,18 +74,16 @@ pub(crate) fn v1beta1_version(stored: &mut Value) -> Value {
     newer
 }
 
-/// Adds the fields of [`Status`](super::Status) that `MetricAutoscalerStatus` lacks, and the default status.
+/// Adds the fields of [`Status`] that `MetricAutoscalerStatus` lacks, and the default status.
 fn extend_status(version: &mut Value) {
     let status = &mut version["schema"]["openAPIV3Schema"]["properties"]["status"];
     status["default"] = unseen_status();
-    let modes = [Mode::Active, Mode::DryRun, Mode::Paused];
-    status["properties"]["effectiveMode"] = json!({"description": EFFECTIVE_MODE, "type": "string", "enum": modes});
-    // A namespace has at most 63 characters, and the name of a Lease 253.
-    status["properties"]["operatorLease"] = json!({"description": OPERATOR_LEASE, "type": "string", "maxLength": 317});
+    set_fields::<Status>(status);
+    let description = status["properties"]["effectiveMode"]["description"].clone();
     for column in version["additionalPrinterColumns"].as_array_mut().into_iter().flatten() {
         if column["name"] == "Mode" {
             column["jsonPath"] = json!(".status.effectiveMode");
-            column["description"] = json!(EFFECTIVE_MODE);
+            column["description"] = description.clone();
         }
     }
 }
@@ -99,25 +96,8 @@ fn version(older: &Value) -> Value {
     schema["description"] = json!(DESCRIPTION);
     allow_export(&mut schema["properties"]["status"]["properties"]);
     let spec = &mut schema["properties"]["spec"];
-    spec["properties"]["minReplicas"]["minimum"] = json!(0);
-    spec["properties"]["minReplicas"]["description"] = json!(MIN_REPLICAS);
-    spec["properties"]["metrics"] = metrics();
-    spec["properties"]["timeZone"] = json!({"description": TIME_ZONE, "type": "string", "maxLength": MAX_TIME});
-    spec["properties"]["schedules"] = json!({
-        "description": SCHEDULES,
-        "type": "array",
-        "maxItems": MAX_SCHEDULES,
-        "items": schema_of::<Schedule>(),
-        "x-kubernetes-list-type": "map",
-        "x-kubernetes-list-map-keys": ["name"],
-    });
-    spec["properties"]["forecast"] = schema_of::<Forecast>();
-    spec["properties"]["busyPods"] = schema_of::<BusyPods>();
-    spec["properties"]["maxReplicasFrom"] = schema_of::<MaxReplicasFrom>();
-    spec["properties"]["queue"] = schema_of::<Queue>();
-    spec["properties"]["dataChecks"] = schema_of::<DataChecks>();
-    spec["properties"]["dataChecks"]["description"] = json!(DATA_CHECKS);
-    spec["properties"]["ownerCheck"] = schema_of::<OwnerCheck>();
+    set_fields::<Spec>(spec);
+    require_amounts(&mut spec["properties"]["metrics"]["items"]);
     let required = spec["required"].as_array_mut().expect("a spec has required fields");
     required.retain(|field| field != "metrics");
     let rules = RULES.map(|(rule, message, field)| json!({"rule": rule, "message": message, "fieldPath": field}));
@@ -152,40 +132,8 @@ fn allow_export(status: &mut Value) {
 const DESCRIPTION: &str = "Scales one workload based on PromQL queries, or on the metrics of a \
     HorizontalPodAutoscaler.";
 
-const MIN_REPLICAS: &str = "The minimum number of replicas. Default 1.\n\n\
-    0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. \
-    This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something \
-    other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.\n\n\
-    Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.\n\n\
-    If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.";
-
-const METRICS: &str = "The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest \
-    recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change \
-    this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.\n\n\
-    The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods \
-    request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`\n\n\
-    Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: \
-    'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`";
-
-const TIME_ZONE: &str = "The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast uses it to \
-    compare the same time of day across daylight saving changes, and defaults to UTC.";
-
-const SCHEDULES: &str = "Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where \
-    periods overlap, the largest minimum and the smallest maximum apply.\n\n\
-    Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: \"08:00\", until: \"18:00\"}`";
-
-const DATA_CHECKS: &str = "Whether the operator probes the series behind each PromQL query before it scales: those of \
-    the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both \
-    values. Set Disabled if the source rejects the probes. Default Enabled.";
-
-const EFFECTIVE_MODE: &str = "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation \
-    metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.";
-
-const OPERATOR_LEASE: &str = "The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that Lease has no \
-    holder or has expired, the operator is not running, and this status is outdated.";
-
-fn metrics() -> Value {
-    let mut item = schema_of::<Metric>();
+/// Makes each target value of a metric need an amount.
+fn require_amounts(item: &mut Value) {
     // The quantity fields of a target value have no schema type, so CEL rules cannot read them. `oneOf` and `anyOf`
     // check instead that one is set.
     for (source, how_many, amounts) in [
@@ -204,21 +152,10 @@ fn metrics() -> Value {
     let value = &mut item["properties"]["object"]["properties"]["target"]["properties"]["value"];
     value["exclusiveMinimum"] = json!(false);
     value["pattern"] = json!(format!("^0$|{}", value["pattern"].as_str().unwrap_or_default()));
-    json!({
-        "description": METRICS,
-        "type": "array",
-        "maxItems": MAX_METRICS,
-        "items": item,
-        "x-kubernetes-list-type": "atomic",
-        "x-kubernetes-validations": [{
-            "rule": "self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))",
-            "message": "each name must be unique in the list",
-        }],
-    })
 }
 
-/// Generates the schema of a nested type with the settings that kube uses for a whole resource.
-fn schema_of<Part: JsonSchema>() -> Value {
+/// Sets the fields that a type declares in the schema of an object. Uses the settings that kube uses for a whole resource.
+fn set_fields<Part: JsonSchema>(object: &mut Value) {
     let settings = SchemaSettings::openapi3().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
@@ -228,9 +165,10 @@ fn schema_of<Part: JsonSchema>() -> Value {
         .with_transform(StructuralSchemaRewriter)
         .with_transform(OptionalEnum)
         .with_transform(OptionalIntOrString);
-    let mut schema = settings.into_generator().into_root_schema_for::<Part>();
-    schema.remove("title");
-    serde_json::to_value(schema).expect("a schema has only string keys")
+    let schema = settings.into_generator().into_root_schema_for::<Part>().to_value();
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        object["properties"][name] = field.clone();
+    }
 }
 
 /// Adds every field that only `newer` has to `stored`, so that the API server does not prune it.

@@ -8,7 +8,9 @@
 
 use serde_json::{Value, json};
 
-use crate::schema::ONLY_OF_AN_HPA;
+/// The text that begins the description of an HPA-only field. The CRD declares such a field only to reject or ignore
+/// it.
+pub const ONLY_OF_AN_HPA: &str = "Only in a HorizontalPodAutoscaler.";
 
 /// The obsolete fields of one object, and the rule that rejects them.
 struct ObsoleteFields {

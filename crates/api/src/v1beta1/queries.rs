@@ -10,9 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_DAY_SECONDS, MAX_QUERY};
 
-/// Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait
-/// is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot
-/// be combined with membership.
+/// Settings for removing idle pods first.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct BusyPods {
@@ -30,8 +28,7 @@ pub struct BusyPods {
     pub max_wait_seconds: i32,
 }
 
-/// Caps what the metrics and the forecast recommend, for example at the number of Kafka partitions. The cap applies
-/// before the stabilization window, and never goes below minReplicas or a scheduled minimum.
+/// A query whose result caps the recommendation.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MaxReplicasFrom {

@@ -18,9 +18,7 @@ use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing};
 pub(crate) const FORMS: &str = "a queue has one of two forms: waiting and running, optionally with completed and \
     jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom";
 
-/// Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in
-/// drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and
-/// has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md.
+/// The queries and settings that size a pool of queue workers.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)")

@@ -56,9 +56,7 @@ pub struct Schedule {
     pub except: Vec<String>,
 }
 
-/// Adds replicas before a load that repeats daily, so that they are Ready when it arrives. The forecast uses the last
-/// seven days of each query that has target.averageValue, and neither perPod nor series. It never lowers the replica
-/// count. Use kubectl mas replay --suggest to find out whether it suits your load.
+/// Settings for adding replicas before a load that repeats daily.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Forecast {

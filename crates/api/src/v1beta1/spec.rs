@@ -1,24 +1,29 @@
 //! The complete spec of `v1beta1`, which later releases extend with new fields, and its typed resource.
+//!
+//! A field's doc comment and attributes become its schema in the CRD. A field with `#[schemars(skip)]` has the schema of
+//! `v1alpha1`.
 
-use autoscaler_core::queue::QueuePolicy;
-use autoscaler_core::{Policy, Seconds};
+#![expect(
+    clippy::doc_markdown,
+    reason = "kubectl explain shows this text verbatim, without Markdown"
+)]
+
 use kube::CustomResource;
 use kube::core::DynamicObject;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, MetricAutoscalerSpec, Queue, Schedule, Status,
-    named_metrics, parse_spec,
+    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Queue, Schedule, Status, named_metrics, parse_spec,
 };
 use crate::autoscaler::{fifteen, one};
-use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef, SpecError, convert};
+use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
+use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetRef};
 
 /// The spec of a `MetricAutoscaler`, with every field that this release supports.
 ///
-/// It replaces [`MetricAutoscalerSpec`], which cannot gain fields without breaking struct literals in other crates. To
-/// create a `Spec`, parse or deserialize it, or convert a [`MetricAutoscalerSpec`].
-#[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq)]
+/// To create a `Spec`, parse or deserialize it.
+#[derive(CustomResource, JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",
     version = "v1beta1",
@@ -38,63 +43,110 @@ use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetR
 #[non_exhaustive]
 pub struct Spec {
     /// The workload to scale.
+    #[schemars(skip)]
     pub scale_target_ref: ScaleTargetRef,
-    /// The minimum number of replicas. With 0, the target is scaled to zero while there is no work.
+    /// The minimum number of replicas. Default 1.
+    ///
+    /// 0: the target is scaled to zero while there is no work, and scales up when a metric is above its
+    /// activationValue. This needs a queue, or a metric that has a value without pods: external, object, or a PromQL
+    /// query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue
+    /// consumers and the like.
+    ///
+    /// Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum
+    /// applies.
+    ///
+    /// If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
     #[serde(default = "one")]
+    #[schemars(range(min = 0, max = i32::MAX))]
     pub min_replicas: i32,
     /// The maximum number of replicas.
+    #[schemars(skip)]
     pub max_replicas: i32,
     /// Seconds from one evaluation to the next.
     #[serde(default = "fifteen")]
+    #[schemars(skip)]
     pub interval_seconds: i32,
     /// What the operator does with its decisions.
     #[serde(default)]
+    #[schemars(skip)]
     pub mode: Mode,
-    /// The metrics to scale on. Without any, and without a queue, the autoscaler aims at 80 percent CPU utilization,
-    /// like a `HorizontalPodAutoscaler`.
+    /// The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation
+    /// wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change
+    /// this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.
+    ///
+    /// The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the
+    /// pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
+    ///
+    /// Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query:
+    /// 'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_METRICS), extend("x-kubernetes-list-type" = "atomic"))]
+    #[schemars(extend("x-kubernetes-validations" = [{
+        "rule": "self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))",
+        "message": "each name must be unique in the list",
+    }]))]
     pub metrics: Vec<Metric>,
     /// Limits on how fast the replica count may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
     pub behavior: Option<Behavior>,
     /// How long to wait after each change of the replica count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
     pub cooldown: Option<Cooldown>,
     /// A minimum replica count that applies when no metric has been readable for some time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
     pub fallback: Option<Fallback>,
     /// Settings for scaling a clustered application by one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
     pub membership: Option<Membership>,
-    /// The IANA time zone of the schedules and of the forecast's time of day.
+    /// The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast uses it to compare the same time
+    /// of day across daylight saving changes, and defaults to UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = MAX_TIME))]
     pub time_zone: Option<String>,
-    /// Minimums and maximums that apply during certain periods.
+    /// Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where periods overlap,
+    /// the largest minimum and the smallest maximum apply.
+    ///
+    /// Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_SCHEDULES))]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub schedules: Vec<Schedule>,
-    /// Settings for adding replicas before a load that repeats daily.
+    /// Adds replicas before a load that repeats daily, so that they are Ready when it arrives. The forecast uses the
+    /// last seven days of each query that has target.averageValue, and neither perPod nor series. It never lowers the
+    /// replica count. Use kubectl mas replay --suggest to find out whether it suits your load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forecast: Option<Forecast>,
-    /// Settings for removing idle pods first.
+    /// Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest
+    /// wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see
+    /// docs/guide/busy-pods.md. Cannot be combined with membership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub busy_pods: Option<BusyPods>,
-    /// A query whose result caps the recommendation.
+    /// Caps what the metrics and the forecast recommend, for example at the number of Kafka partitions. The cap applies
+    /// before the stabilization window, and never goes below minReplicas or a scheduled minimum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_replicas_from: Option<MaxReplicasFrom>,
-    /// Whether the data checks run for each query that has no such setting of its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data_checks: Option<DataChecks>,
-    /// The queries and settings that size a pool of queue workers.
+    /// Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in
+    /// drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number,
+    /// and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<Queue>,
-    /// Whether the operator leaves a target alone whose owner has set its replica count.
+    /// Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the
+    /// queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values.
+    /// Set Disabled if the source rejects the probes. Default Enabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_checks: Option<DataChecks>,
+    /// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set
+    /// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. The operator still
+    /// backs off if the owner reverts its changes. Default Enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner_check: Option<OwnerCheck>,
 }
 
-/// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set
-/// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. The operator still backs
-/// off if the owner reverts its changes. Default Enabled.
+/// Whether the operator leaves a target alone whose owner has set its replica count.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OwnerCheck {
@@ -148,12 +200,6 @@ impl Spec {
         parts.collect()
     }
 
-    /// Validates the queue, if there is one, and converts it to the settings of the core.
-    pub fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
-        let settings = |queue| convert::queue::settings(queue, self.min_replicas == 0);
-        self.queue.as_ref().map(settings).transpose()
-    }
-
     /// Returns whether the data checks run for the [queries that are not metrics](Self::limiting_queries).
     pub fn checks_limiting_queries(&self) -> bool {
         self.data_checks != Some(DataChecks::Disabled)
@@ -164,48 +210,5 @@ impl Spec {
         let busy = self.busy_pods.iter().map(|busy| ("busyPods", busy.query.as_str()));
         let cap = self.max_replicas_from.iter();
         busy.chain(cap.map(|cap| ("maxReplicasFrom", cap.query.as_str())))
-    }
-
-    /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
-    /// named metric or part of the queue, because this crate does not parse PromQL.
-    pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
-        convert::policy_of(self, look_back)
-    }
-}
-
-impl From<MetricAutoscalerSpec> for Spec {
-    fn from(older: MetricAutoscalerSpec) -> Self {
-        let MetricAutoscalerSpec {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-        } = older;
-        Self {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-            time_zone: None,
-            schedules: Vec::new(),
-            forecast: None,
-            busy_pods: None,
-            max_replicas_from: None,
-            data_checks: None,
-            queue: None,
-            owner_check: None,
-        }
     }
 }

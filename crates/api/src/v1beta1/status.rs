@@ -1,22 +1,28 @@
 //! The complete status of `v1beta1`, which later releases extend with new fields.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{MetricAutoscalerStatus, Mode};
 
 /// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Status {
     /// The fields of release 0.2.0. In JSON, they are at the top level of the status.
     #[serde(flatten)]
+    #[schemars(skip)]
     pub base: MetricAutoscalerStatus,
-    /// The mode in which the operator runs this autoscaler.
+    /// The mode in which the operator runs this autoscaler: spec.mode, unless the annotation
+    /// metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective_mode: Option<Mode>,
-    /// The Lease of the operator that wrote this status, as `NAMESPACE/NAME`.
+    /// The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that Lease has no holder or has expired,
+    /// the operator is not running, and this status is outdated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    // A namespace has at most 63 characters, and the name of a Lease 253.
+    #[schemars(length(max = 317))]
     pub operator_lease: Option<String>,
 }
 

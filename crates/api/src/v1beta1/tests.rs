@@ -2,7 +2,7 @@
 //! server accepts such a spec.
 
 use autoscaler_core::per_pod::WarmUp;
-use autoscaler_core::{Replicas, Seconds, TargetKind};
+use autoscaler_core::{Policy, Replicas, Seconds, TargetKind};
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -20,14 +20,7 @@ fn spec_with(mut fields: Value) -> Result<Spec, SpecError> {
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 10,
     });
     spec.as_object_mut().unwrap().append(fields.as_object_mut().unwrap());
-    let parsed = Spec::parse(&object(&spec)).spec;
-    let released = parse(&object(&spec)).spec;
-    assert_eq!(
-        released.map(Spec::from),
-        parsed,
-        "the 0.1.0 spec type parses differently"
-    );
-    parsed
+    Spec::parse(&object(&spec)).spec
 }
 
 fn policy_with(fields: Value) -> Result<Policy, SpecError> {
@@ -145,7 +138,7 @@ fn exported_v1_hpa_is_rejected_if_its_metrics_are_in_an_annotation() {
     exported
         .annotations_mut()
         .insert(METRICS_OF_V1.to_owned(), "[]".to_owned());
-    let error = parse(&exported).spec.unwrap_err().to_string();
+    let error = Spec::parse(&exported).spec.unwrap_err().to_string();
     assert!(error.ends_with("kubectl get hpa.v2.autoscaling"), "{error}");
 }
 

@@ -1,5 +1,6 @@
 //! The message of each [`Cause`]: what a data check found, when the problem ends, and what the user can do.
 
+use super::readings::why_failed;
 use super::{span, time};
 use crate::{Cause, Finding, Replicas};
 
@@ -22,11 +23,10 @@ pub(super) fn finding(finding: &Finding) -> String {
 }
 
 /// Returns the message of a cause.
-#[expect(clippy::too_many_lines, reason = "one short message for each cause")]
 pub fn cause(cause: &Cause) -> String {
     match cause {
         Cause::ProbeFailed(failure) => hold(
-            &format!("a probe of its series failed: {}", super::metrics::why_failed(failure)),
+            &format!("a probe of its series failed: {}", why_failed(failure)),
             "when a probe succeeds; after a timeout, try cheaper selectors or a longer interval",
         ),
         Cause::StaleSamples { selector } | Cause::SamplesStopped { selector } => hold(
@@ -147,7 +147,7 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::Schedule(bound) => super::schedule(bound),
         Cause::Queue(load) => super::queue::load(load),
-        Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::reading(reading)),
+        Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::readings::reading(reading)),
         Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
             empty result means no load"
             .to_owned(),

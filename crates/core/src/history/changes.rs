@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::coverage::ReplicasBefore;
+use crate::probe::ReplicasBefore;
 use crate::{Direction, Replicas, Seconds};
 
 /// The maximum number of changes to keep.

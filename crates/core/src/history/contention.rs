@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::changes::CONTENTION_SPAN;
 use super::{Change, ChangeCause, Contention, History, horizon};
 use crate::replicas::Rescale;
-use crate::{Policy, Replicas};
+use crate::{Backoff, Policy, Replicas};
 
 /// The time within which a writer that fights the operator reverts a change. A later reset, such as that of the next
 /// deployment, is corrected like any other external change.
@@ -80,9 +80,10 @@ impl History {
     /// Returns the earliest time to restore `minReplicas` again, if the operator's last change was reverted quickly.
     fn restored_from(&self, soon: SignedDuration, policy: &Policy) -> Option<Timestamp> {
         let (last, before) = self.changes.reverted_within(soon)?;
-        let pause = before.map_or(FIRST_DELAY, |before| last.duration_since(before) * 2);
         // Retry before the conflict expires. Otherwise normal scaling would resume and start the conflict again.
         let longest = CONTENTION_SPAN - policy.interval.duration();
-        last.checked_add(pause.min(longest).max(FIRST_DELAY)).ok()
+        let backoff = Backoff::new(FIRST_DELAY.unsigned_abs(), longest.try_into().unwrap_or_default());
+        let previous = before.and_then(|before| last.duration_since(before).try_into().ok());
+        last.checked_add(backoff.after(previous)).ok()
     }
 }

@@ -1,12 +1,14 @@
 //! Exponential back-off after an aborted leave (M6). A drain makes clients reconnect, which can raise the metric and
 //! abort the next leave too.
 
-use jiff::{SignedDuration, Timestamp};
+use std::time::Duration;
+
+use jiff::Timestamp;
 
 use super::operation::{AbortCause, Ended, Operation, Work};
+use crate::Backoff;
 
-/// The delay after the first abort.
-const FIRST_DELAY: SignedDuration = SignedDuration::from_mins(5);
+const BACKOFF: Backoff = Backoff::new(Duration::from_mins(5), Duration::MAX);
 /// The number of consecutive aborts after which the operator waits for the user.
 const MAX_ABORTS: u32 = 3;
 
@@ -57,9 +59,7 @@ impl Aborts {
         if self.count >= MAX_ABORTS {
             return Retry::Held;
         }
-        let doublings = self.count.saturating_sub(1);
-        let pause = FIRST_DELAY.saturating_mul(1 << doublings);
-        let after = last.saturating_add(pause).unwrap_or(Timestamp::MAX);
+        let after = last.saturating_add(BACKOFF.delay(self.count)).unwrap_or(Timestamp::MAX);
         if now >= after { Retry::Now } else { Retry::After(after) }
     }
 }
@@ -85,6 +85,8 @@ fn triggers_back_off(operation: &Operation, cause: AbortCause) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use jiff::SignedDuration;
+
     use super::*;
     use crate::membership::Join;
 

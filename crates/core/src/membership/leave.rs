@@ -171,7 +171,8 @@ impl Leaving<'_> {
         let Self {
             operation, world, now, ..
         } = self;
-        let (target, member) = (&world.target, &operation.member);
+        let target = &world.target;
+        let member = &operation.member;
         let is_other_pod = world.subject.uid != member.uid;
         // A recreated target with the same pod and replica count is scaled down like the original.
         let is_lowered = operation.attempt.is_some() && target.replicas == operation.to;

@@ -1,6 +1,8 @@
 //! The `MetricAutoscaler` under construction, with notes on the fields that could not be converted. Contains the steps
 //! that HPAs and `ScaledObject`s share.
 
+mod metadata;
+
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::limits::MAX_METRICS;
 use autoscaler_api::v1beta1::{Spec, VERSION};
@@ -8,7 +10,7 @@ use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
 
-use super::{SCALED_OBJECT, metadata};
+use crate::manifest::SCALED_OBJECT;
 
 /// The JSON pointer of the note on the dry run, which every draft has.
 pub(super) const MODE: &str = "/spec/mode";

@@ -2,9 +2,7 @@
 //! mapping.
 
 mod exporters;
-mod fields;
 mod formula;
-mod kafka;
 pub(super) mod kept;
 mod placeholder;
 mod triggers;
@@ -14,13 +12,14 @@ use autoscaler_api::limits::{MAX_METRIC_NAME, MAX_SCHEDULES};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use self::fields::{count, flag, optional};
+use self::exporters::kafka;
 pub(super) use self::placeholder::with_placeholders;
 use self::triggers::Converted;
 use super::cron::{self, Periods};
 use super::draft::{Draft, Effect, is_label};
 use super::schedules::minimums;
-use crate::prometheus::bracketed;
+use crate::keda_fields::{count, flag, optional};
+use crate::promql::bracketed;
 
 /// The seconds between two decisions of KEDA's HPA, which is also the operator's default.
 const HPA_INTERVAL: u32 = 15;

@@ -7,8 +7,7 @@ use clap::ValueEnum;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::convert::{HPA, SCALED_OBJECT};
-use crate::manifest::Manifest;
+use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::{field, pointer};
 use crate::text::one_line;

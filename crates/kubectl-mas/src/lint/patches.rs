@@ -7,8 +7,7 @@ use std::path::PathBuf;
 use autoscaler_api::KIND;
 use serde_json::Value;
 
-use crate::convert::HPA;
-use crate::manifest::{Identity, Manifest};
+use crate::manifest::{HPA, Identity, Manifest};
 
 /// The complete objects among some manifests.
 #[derive(Default)]

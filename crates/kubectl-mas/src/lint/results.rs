@@ -14,7 +14,8 @@ use super::finding::{Mistake, QUERY, Rule};
 use super::query::Facts;
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
-use crate::prometheus::{bracketed, is_query_error, picked, scrape_interval, to_error};
+use crate::prometheus::{is_query_error, scrape_interval, to_error};
+use crate::promql::{bracketed, picked};
 
 /// Returns the mistakes in a metric's current result, and what Prometheus knows about its series.
 pub(super) async fn mistakes(

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::SCALED_OBJECT;
+use crate::manifest::SCALED_OBJECT;
 use crate::setting::Setting;
 use crate::text::figure;
 

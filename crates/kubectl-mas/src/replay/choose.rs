@@ -11,7 +11,8 @@ use serde_json::Value;
 use crate::autoscaler::Autoscaler;
 use crate::convert::{Effect, TENANT_FIELDS};
 use crate::manifest::{Identity, Manifest};
-use crate::prometheus::{Server, split_url};
+use crate::prometheus::Server;
+use crate::promql::split_url;
 use crate::setting::Setting;
 
 const ALONE: &str = "replay it alone, with that server in --prometheus";

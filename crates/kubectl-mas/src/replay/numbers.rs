@@ -1,5 +1,5 @@
 //! `make replay-numbers`: compares the forecast with the HPA and with an oracle on the public traces in
-//! `../shared/traces`. It runs the replay's own code. `docs/guide/forecast.md` has the method and the results.
+//! `../shared/traces`. It runs the replay's own code. `docs/benchmarks.md` has the method.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

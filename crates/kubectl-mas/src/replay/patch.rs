@@ -4,7 +4,7 @@ use autoscaler_api::KIND;
 use serde_json::{Map, Value, json};
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::{HPA, SCALED_OBJECT};
+use crate::manifest::{HPA, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::Setting;
 use crate::text::{quoted, yaml};

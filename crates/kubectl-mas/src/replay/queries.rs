@@ -8,9 +8,9 @@ use jiff::SignedDuration;
 use serde_json::json;
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::{HPA, SCALED_OBJECT};
+use crate::manifest::{HPA, SCALED_OBJECT};
 use crate::metric::Metric;
-use crate::prometheus::{bracketed, picked};
+use crate::promql::{bracketed, picked};
 use crate::text::quoted;
 
 /// The kube-state-metrics series for the desired and the Ready replicas of each workload kind.

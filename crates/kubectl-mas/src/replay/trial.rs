@@ -15,7 +15,7 @@ use super::simulate::Simulation;
 use super::timeline::{Loads, ReplicaCounts, Timeline};
 use super::{change, patch, total_load};
 use crate::autoscaler::Autoscaler;
-use crate::convert::SCALED_OBJECT;
+use crate::manifest::SCALED_OBJECT;
 use crate::metric::Metric;
 use crate::setting::Setting;
 

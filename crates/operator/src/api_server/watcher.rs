@@ -10,6 +10,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
+use autoscaler_core::Backoff;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use kube::client::Body;
@@ -22,9 +23,7 @@ use tower::service_fn;
 
 use super::resources::dynamic;
 
-/// The back-off after the first failure. It doubles with each further failure.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(800);
-const MAX_BACKOFF: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(800), Duration::from_secs(30));
 /// The time without a failure after which the back-off is reset. A healthy watch may deliver no events at all.
 const BACKOFF_RESET_AFTER: Duration = Duration::from_mins(2);
 /// A watch counts as recovered once it has stayed open for this long. An HTTP 200 alone is not enough, because the API
@@ -165,12 +164,10 @@ async fn steady(mut opened: watch::Receiver<Option<Instant>>) {
 
 /// Returns the exponential back-off, reduced by up to 25% of jitter so that watches do not all retry at once.
 fn backoff(failures: u32, url: &str) -> Duration {
-    let doublings = failures.saturating_sub(1).min(10);
-    let longest = (INITIAL_BACKOFF * 2_u32.pow(doublings)).min(MAX_BACKOFF);
     let mut hasher = DefaultHasher::new();
     (url, failures, std::process::id()).hash(&mut hasher);
     let permille = u32::try_from(hasher.finish() % 250).unwrap_or_default();
-    longest * (1_000 - permille) / 1_000
+    BACKOFF.delay(failures) * (1_000 - permille) / 1_000
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_DOING;
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
 use autoscaler_core::explain::whole_seconds;
-use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World, step};
+use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World};
 use autoscaler_core::{Replicas, Seconds};
 use autoscaler_member_client::{Acted, Pod};
 use jiff::Timestamp;
@@ -435,7 +435,10 @@ impl MembershipState {
         else {
             return;
         };
-        let next = step(operation, &Event::Replied(acted.reply), profile.compiled.machine(), now).operation;
+        let next = profile
+            .compiled
+            .advance(operation, &Event::Replied(acted.reply), now)
+            .operation;
         // A successful undo must not hide the error that caused the abort.
         if acted.error.is_some() || !matches!(next.work, Work::Leave(Leave::Aborting { .. })) {
             self.execution.act_error = acted.error;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_core::Backoff;
 use flate2::Compression;
 use flate2::bufread::{DeflateDecoder, DeflateEncoder};
 use jiff::Timestamp;
@@ -260,11 +261,11 @@ impl StoredStatus {
                 }
             }
             WriteFailure::Refused => {
-                let pause = interval.saturating_mul(1 << self.refusals.min(16)).min(MAX_BACKOFF);
+                self.refusals = self.refusals.saturating_add(1);
+                let pause = Backoff::new(interval, MAX_BACKOFF).delay(self.refusals);
                 // End the backoff half an interval early. Otherwise an evaluation that runs just before its end would
                 // postpone the retry by a whole interval.
                 self.not_before = now.plus(pause.saturating_sub(interval / 2));
-                self.refusals = self.refusals.saturating_add(1);
             }
         }
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::Change;
+use autoscaler_core::{Backoff, Change};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use jiff::Timestamp;
@@ -18,11 +18,11 @@ use crate::act::Acted;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
+use crate::busy_pods::remove_marks;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::controller::liveness::Deadline;
 use crate::evaluate::observe::Blocked;
-use crate::marking::remove_marks;
 use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
@@ -156,7 +156,8 @@ impl<'a> Worker<'a> {
     /// Reports a panic in the log and the status, and increases the back-off before the next evaluation.
     async fn quarantine(&mut self) {
         self.panics += 1;
-        let (Snapshot { namespace, name, .. }, panics) = (&*self.autoscaler.snapshot, self.panics);
+        let Snapshot { namespace, name, .. } = &*self.autoscaler.snapshot;
+        let panics = self.panics;
         tracing::error!(%namespace, %name, panics, "an evaluation panicked; this autoscaler's next one is delayed");
         let message =
             "the operator panicked while evaluating this autoscaler; see the operator's log for details".to_owned();
@@ -177,20 +178,20 @@ impl<'a> Worker<'a> {
 
     fn next_membership_check(&self) -> Option<BootTime> {
         let Autoscaler { membership, status, .. } = &*self.autoscaler;
-        membership.due().filter(|_| self.panics == 0 && !status.is_gone)
+        if self.panics > 0 || status.is_gone {
+            return None;
+        }
+        membership.due()
     }
 
     /// Returns the time of the next evaluation. This is normally the next scheduled time, but later after a panic or an
     /// HTTP 404. If the last evaluation timed out in the request queue, the next one is due immediately.
     fn next_evaluation(&self) -> BootTime {
-        let (now, interval, queue_entry) = (
-            self.context.clock.boot(),
-            self.autoscaler.interval(),
-            &self.autoscaler.queue_entry,
-        );
+        let now = self.context.clock.boot();
+        let interval = self.autoscaler.interval();
+        let queue_entry = &self.autoscaler.queue_entry;
         if self.panics > 0 {
-            let pause = interval.saturating_mul(1 << self.panics.min(10));
-            now.plus(pause.min(LONGEST_QUARANTINE).max(interval))
+            now.plus(Backoff::new(2 * interval, LONGEST_QUARANTINE.max(interval)).delay(self.panics))
         } else if self.autoscaler.status.is_gone {
             now.plus(NOT_FOUND_DELAY)
         } else {
@@ -227,12 +228,13 @@ impl<'a> Worker<'a> {
     /// then evaluated, however long its interval is.
     fn next_deadline(&mut self, since: Timestamp) -> Option<BootTime> {
         let schedule = self.autoscaler.spec.as_ref().ok()?.scheduled(since).changes_at();
-        let pods = self.autoscaler.selection.as_mut().and_then(|it| it.due.take());
+        let pods = self.autoscaler.busy_pods.as_mut().and_then(|it| it.due.take());
         let pause = self.autoscaler.snapshot.requests.pause_end(since);
-        let change = [schedule, pods, pause].into_iter().flatten().min();
-        let left = change
-            .filter(|_| self.panics == 0)?
-            .duration_since(self.autoscaler.now(&self.context.clock));
+        if self.panics > 0 {
+            return None;
+        }
+        let change = [schedule, pods, pause].into_iter().flatten().min()?;
+        let left = change.duration_since(self.autoscaler.now(&self.context.clock));
         let pause = Duration::try_from(left).unwrap_or_default() + Duration::from_millis(TICK_GRANULARITY_MS);
         Some(self.context.clock.boot().plus(pause))
     }
@@ -261,7 +263,8 @@ impl<'a> Worker<'a> {
     /// Returns the next scheduled evaluation time. Autoscalers that send the same query get the same times. `waited` is
     /// the time spent in the request queue, which must not cause a scheduled evaluation to be skipped.
     fn next_tick(&self, waited: Duration) -> BootTime {
-        let (clock, autoscaler) = (&self.context.clock, &self.autoscaler);
+        let clock = &self.context.clock;
+        let autoscaler = &self.autoscaler;
         let wall = u64::try_from((clock.now() - waited).as_millisecond()).unwrap_or(0);
         let phase = self.after_scrape.map_or_else(
             || query_hash(&autoscaler.snapshot, &autoscaler.spec),

@@ -13,7 +13,7 @@ use super::limiting_query::read;
 use super::observe::Seen;
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::pod_selection::LastQuery;
+use crate::autoscaler::busy_pods::LastQuery;
 use crate::autoscaler::spec::BusyPodsSpec;
 use crate::context::Context;
 use crate::workload::scale_target::Shape;
@@ -37,7 +37,7 @@ pub(crate) async fn add_busy_pods(
     let mut result = PodValues::default();
     if needs_query(autoscaler, &decided) {
         result = read_values(context, &decided.seen, spec).await;
-        autoscaler.selection.get_or_insert_default().last_query = Some(LastQuery {
+        autoscaler.busy_pods.get_or_insert_default().last_query = Some(LastQuery {
             generation: autoscaler.snapshot.generation,
             problem: result.problem,
         });
@@ -51,20 +51,20 @@ pub(crate) async fn add_busy_pods(
         }
     }
     input.max_wait = spec.max_wait;
-    let selection = autoscaler.selection.get_or_insert_default();
+    let busy_pods = autoscaler.busy_pods.get_or_insert_default();
     if seen.mode == Mode::Active && !autoscaler.memory.history.acting {
         // The time that a dry run has waited does not count.
-        selection.waiting_since = None;
+        busy_pods.waiting_since = None;
     }
-    selection.add_marks_and_wait(&mut input, seen.now);
+    busy_pods.add_marks_and_wait(&mut input, seen.now);
     seen.details.busy_pods = Some(input);
     seen
 }
 
 /// The query is sent before a scale-down, and at rest until it has worked once. It is never sent before a scale-up.
 fn needs_query(autoscaler: &Autoscaler, Decided { decision, seen, .. }: &Decided) -> bool {
-    let selection = autoscaler.selection.as_ref();
-    let has_worked = selection.is_some_and(|it| it.has_query_worked(autoscaler.snapshot.generation));
+    let busy_pods = autoscaler.busy_pods.as_ref();
+    let has_worked = busy_pods.is_some_and(|it| it.has_query_worked(autoscaler.snapshot.generation));
     let has_ready_pods = seen.observation.ready.unwrap_or(decision.current) > Replicas::ZERO;
     decision.desired < decision.current || decision.change().is_none() && has_ready_pods && !has_worked
 }
@@ -72,7 +72,7 @@ fn needs_query(autoscaler: &Autoscaler, Decided { decision, seen, .. }: &Decided
 /// Reads the pods from the watch, and updates the state of the marks and of the step in progress.
 async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut Seen) -> RemovalInput {
     let pods = match (&seen.pods, &mut autoscaler.pods) {
-        (Ok(_), Some(watch)) => context.pods.for_removal(watch, &seen.target).await.ok(),
+        (Ok(_), Some(watch)) => context.pods.candidates(watch, &seen.target).await.ok(),
         _ => None,
     };
     // If the watch lacks a pod that the target reports as Ready, that pod could be busy.
@@ -88,15 +88,15 @@ async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut
     };
     seen.owned_pods = pods.owned;
     let now = autoscaler.now(&context.clock);
-    let selection = autoscaler.selection.get_or_insert_default();
-    selection.observe_marks(&seen.owned_pods, seen.mode == Mode::Active, now);
+    let busy_pods = autoscaler.busy_pods.get_or_insert_default();
+    busy_pods.observe_marks(&seen.owned_pods, seen.mode == Mode::Active, now);
     // A custom resource may have several pods for each replica, so that a step never seems to end.
-    if seen.target.shape == Shape::Custom && selection.is_step_overdue(now) && input.has_surplus(replicas) {
+    if seen.target.shape == Shape::Custom && busy_pods.is_step_overdue(now) && input.has_surplus(replicas) {
         input.order = RemovalOrder::Unknown;
     } else if input.has_surplus(replicas) || autoscaler.memory.unconfirmed.is_some() {
-        selection.continue_step(now);
+        busy_pods.continue_step(now);
     } else {
-        context.metrics.pods_removed_unexpectedly(selection.end_step(&input));
+        context.metrics.pods_removed_unexpectedly(busy_pods.end_step(&input));
     }
     input
 }

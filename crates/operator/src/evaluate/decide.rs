@@ -44,7 +44,9 @@ pub(crate) struct Probed {
 impl Decided {
     /// Makes a decision, and updates the autoscaler's forecasts and cap from the readings in `seen`.
     pub(crate) fn new(mut seen: Box<Seen>, autoscaler: &mut Autoscaler) -> Self {
-        let (policy, history, now) = (&seen.spec.policy, &autoscaler.memory.history, seen.now);
+        let policy = &seen.spec.policy;
+        let history = &autoscaler.memory.history;
+        let now = seen.now;
         let mut inputs = Inputs::new(policy, &seen.observation, history, now);
         inputs.schedules = seen.spec.schedules();
         inputs.cap_reading = seen.cap_reading.as_ref();

@@ -199,7 +199,9 @@ impl Obstacle {
 
 async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Obstacle> {
     let (mut spec, mode, reference) = active_spec(input)?;
-    let (context, namespace, now) = (input.context, input.snapshot.namespace.clone(), input.now);
+    let context = input.context;
+    let namespace = input.snapshot.namespace.clone();
+    let now = input.now;
     memory.denied_read.check(&(), &context.targets.retries)?;
     let target = target(input, memory, &reference).await;
     memory.denied_read.record((), &target, &context.targets.retries);
@@ -351,7 +353,8 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
         return;
     }
     let me = input.contender();
-    let (conflicts, namespace) = (&input.context.conflicts, &input.snapshot.namespace);
+    let conflicts = &input.context.conflicts;
+    let namespace = &input.snapshot.namespace;
     let is_from_other_autoscaler = async {
         matches!(conflicts.check(namespace, &me).await, Conflict::Writer(_)) && conflicts.may_write_zero(namespace, &me)
     };
@@ -391,7 +394,8 @@ fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<R
 /// Returns the target from the watch cache. If the cached UID or replica count is not the last known one, reads the
 /// target from the API server instead, because the cache may lag behind the operator's own write.
 async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) -> Result<TargetView, TargetError> {
-    let (context, namespace) = (input.context, &input.snapshot.namespace);
+    let context = input.context;
+    let namespace = &input.snapshot.namespace;
     let live = || Box::pin(context.targets.live(&context.guard, reference, namespace));
     if input.is_retry {
         return live().await;

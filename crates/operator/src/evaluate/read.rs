@@ -56,7 +56,9 @@ pub(crate) fn explain_empty_results(seen: &mut Seen, had_value: &mut Vec<Arc<str
 
 /// Reads all metrics, and adds the pods' resource requests for `Utilization` targets.
 async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, Details) {
-    let (spec, target, pods) = (&seen.spec, &seen.target, &seen.pods);
+    let spec = &seen.spec;
+    let target = &seen.target;
+    let pods = &seen.pods;
     let timeout = QueryDeadline::begin(context, spec.interval);
     let when = When {
         now: seen.now,
@@ -78,7 +80,8 @@ async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, De
         read.metric.reading = timeout.explain(read.metric.reading);
         read
     };
-    let (mut readings, mut details) = (Vec::new(), Details::default());
+    let mut readings = Vec::new();
+    let mut details = Details::default();
     for read in join_all(spec.metrics.iter().map(read)).await {
         details.findings.extend(read.findings);
         details
@@ -146,13 +149,11 @@ async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[TargetPod], when:
     let pods = pods.iter().map(|own| own.pod.name.as_str()).collect();
     // Build the context with the target's pod names and replicas only if this query needs it at every evaluation. Most
     // queries need it only for probes.
-    let context = match seen
-        .history
-        .as_deref()
-        .filter(|_| metric.checks.needs_target_in_steady_state())
-    {
-        Some(history) => Cow::Owned(probe_context(seen, metric, history)),
-        None => Cow::Borrowed(&metric.checks),
+    let context = match seen.history.as_deref() {
+        Some(history) if metric.checks.needs_target_in_steady_state() => {
+            Cow::Owned(probe_context(seen, metric, history))
+        }
+        Some(_) | None => Cow::Borrowed(&metric.checks),
     };
     let measured = prometheus.measure(&metric.query, &pods, &context, when.deadline).await;
     let (reading, findings) = to_reading(seen, metric, measured.checked);

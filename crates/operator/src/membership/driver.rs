@@ -151,7 +151,8 @@ async fn prepare(
     membership.set_profile(profile.clone());
     // The operation keeps using its original profile. If the profile has been edited and the operation has not
     // committed, the operation is aborted (M9).
-    if let Some(name) = name.filter(|_| membership.is_intent_new())
+    if let Some(name) = name
+        && membership.is_intent_new()
         && context
             .profiles
             .has_changed(&name.profile_name, &operation.plan.digest)

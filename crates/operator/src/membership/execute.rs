@@ -12,7 +12,7 @@ use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{
     AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, PROOF_LIFETIME, Reply, Then, Wait, Work, adopt,
-    begin as core_begin, step,
+    begin as core_begin,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use autoscaler_member_client::{ActRequest, Acted, Members};
@@ -48,7 +48,9 @@ pub(super) fn begin(
     check: &MemberCheck,
     intent: &Intent,
 ) -> MembershipReport {
-    let (now, requests, membership) = (check.now, &parts.snapshot.requests, &mut *parts.membership);
+    let now = check.now;
+    let requests = &parts.snapshot.requests;
+    let membership = &mut *parts.membership;
     let healthy = conditions::healthy(check, None);
     let machine = check.profile.compiled.machine();
     let name = |ordinal| Members::name(&check.profile.compiled, &check.live.cluster, ordinal);
@@ -115,16 +117,19 @@ pub(super) async fn advance(
     let described = wait.as_ref().map(|wait| waits::describe(&after, wait, check));
     let (stable, doing) = conditions::stable_during_operation(&after, described, &parts.snapshot.requests);
     let mut report = MembershipReport::new(conditions::healthy(check, Some(&after)), stable);
-    if let Some(error) = parts.membership.act_error().filter(|_| wait.is_some()) {
+    if wait.is_some()
+        && let Some(error) = parts.membership.act_error()
+    {
         report.add(format!("the last request failed: {error}"));
     }
-    let is_join = matches!(after.work, Work::Join(_));
-    let blocked_by_ordering = check.live.blocked_by_ordering(after.member.ordinal).filter(|_| is_join);
-    let is_held = wait == Some(Wait::Agreement) && is_join;
-    let lost = || {
-        conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed).filter(|_| is_held)
-    };
-    if let Some(why) = blocked_by_ordering.or_else(lost) {
+    let mut obstacle = None;
+    if matches!(after.work, Work::Join(_)) {
+        obstacle = check.live.blocked_by_ordering(after.member.ordinal);
+        if obstacle.is_none() && wait == Some(Wait::Agreement) {
+            obstacle = conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed);
+        }
+    }
+    if let Some(why) = obstacle {
         report.add(&why);
         report.doing = Some(format!("{doing}; {why}"));
     } else {
@@ -184,7 +189,8 @@ pub(super) async fn store_and_act(
     let ready = take_finalizer(context, parts, &act.operation).await;
     // Count `inFlightSeconds` from now, not from the start of the check, because the check and adding the finalizer
     // took time.
-    let (stamped, stored_at) = (parts.now(&context.clock), context.clock.boot());
+    let stamped = parts.now(&context.clock);
+    let stored_at = context.clock.boot();
     act.operation = act.operation.sent_at(stamped);
     let intended = &act.operation;
     let ready = match ready {
@@ -310,8 +316,10 @@ fn report_scale_write(
     report: &mut MembershipReport,
 ) {
     let now = check.now;
-    let machine = check.profile.compiled.machine();
-    let replied = step(operation, &Event::Replied(written.reply()), machine, now);
+    let replied = check
+        .profile
+        .compiled
+        .advance(operation, &Event::Replied(written.reply()), now);
     let is_rejected = matches!(written, ScaleWrite::Refused(_));
     let is_rejected_again = parts.membership.record_scale_write(replied.operation, is_rejected);
     let why = explain::operation(operation);
@@ -319,7 +327,9 @@ fn report_scale_write(
     match written {
         ScaleWrite::Written(stored) if stored != from => {
             // Record the change as the operator's own, so that it is not mistaken for another writer's (R14).
-            let (to, at, cause) = (stored, now, ChangeCause::Ours);
+            let to = stored;
+            let at = now;
+            let cause = ChangeCause::Ours;
             parts.outcome.change = Some(Change { from, to, at, cause });
             log_scaled(parts.snapshot, from, stored, &why);
             report.events.push(EventNote::rescaled(from, stored, &why));
@@ -391,7 +401,9 @@ impl ScaleWrite {
 /// Checks then show that the member has not left, and the request is sent again. That is not a second commit, because
 /// the first request had no effect.
 async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -> Option<AbortOnDropHandle<Acted>> {
-    let (check, operation, effect) = (act.check, &act.operation, act.effect);
+    let check = act.check;
+    let operation = &act.operation;
+    let effect = act.effect;
     let reader = &reader(context, &check.live.cluster.namespace, &check.live.cluster.target);
     let is_as_seen = match effect {
         _ if check.profile.compiled.outliving().is_undone_by(operation, effect) => true,
@@ -403,8 +415,11 @@ async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -> Option<Ab
     if !is_as_seen {
         return None;
     }
-    let (members, profile, guard) = (context.members.clone(), check.profile.clone(), context.guard.clone());
-    let (cluster, operation) = (check.live.cluster.clone(), operation.clone());
+    let members = context.members.clone();
+    let profile = check.profile.clone();
+    let guard = context.guard.clone();
+    let cluster = check.live.cluster.clone();
+    let operation = operation.clone();
     let in_flight = Duration::from_secs(profile.compiled.machine().times.in_flight.get().into());
     let clock = context.clock.clone();
     // The request must time out before `inFlightSeconds` end, because no leader waits for it after that (M15).
@@ -476,7 +491,8 @@ async fn write(context: &Context, check: &MemberCheck, patch: Patch<Value>, dead
         Err(CallError::NotLeader { .. } | CallError::TooLate { .. }) => ScaleWrite::NotSent,
         Err(error) if error.is_unknown() => ScaleWrite::Unknown,
         Err(error) => {
-            let (namespace, target) = (&cluster.namespace, &cluster.target);
+            let namespace = &cluster.namespace;
+            let target = &cluster.target;
             tracing::warn!(%namespace, %target, %error, "failed to write the replicas");
             ScaleWrite::Refused(error.to_string())
         }
@@ -498,11 +514,10 @@ pub(super) async fn end(
     ended: Ended,
     report: &mut MembershipReport,
 ) {
-    let error = parts
-        .membership
-        .act_error()
-        .filter(|_| matches!(ended, Ended::Aborted(_)));
-    let error = error.map(|error| format!(" ({error})")).unwrap_or_default();
+    let error = match parts.membership.act_error() {
+        Some(error) if matches!(ended, Ended::Aborted(_)) => format!(" ({error})"),
+        Some(_) | None => String::new(),
+    };
     let before = parts
         .membership
         .record_result(operation, ended, &error, parts.snapshot, parts.began);

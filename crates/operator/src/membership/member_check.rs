@@ -7,7 +7,7 @@ use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::{Status, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
-    Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, step_with, undrained,
+    Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
 };
 use autoscaler_member_client::{CheckRequest, Found, Members};
 use jiff::Timestamp;
@@ -53,8 +53,8 @@ pub(super) struct MemberCheck {
 impl MemberCheck {
     /// Steps the state machine for `operation` with the result of this check.
     pub(super) fn step(&self, operation: &Operation) -> Step {
-        let (profile, looked) = (&self.profile.compiled, Event::Looked(Box::new(self.world.clone())));
-        step_with(operation, &looked, profile.machine(), &profile.outliving(), self.now)
+        let looked = Event::Looked(Box::new(self.world.clone()));
+        self.profile.compiled.advance(operation, &looked, self.now)
     }
 }
 
@@ -128,11 +128,11 @@ pub(super) async fn check_members(
     };
     let query_members = context.members.look(request, &questions);
     let (found, extra) = tokio::join!(query_members, extra(&reader, parts, &live, about));
-    let (trouble, rejection, mut extra) = (found.trouble.clone(), found.rejection.clone(), extra?);
-    let (missing_permission, unreachable_nodes) = (
-        extra.missing_permission.take(),
-        extra.unreachable_nodes.clone().unwrap_or_default(),
-    );
+    let trouble = found.trouble.clone();
+    let rejection = found.rejection.clone();
+    let mut extra = extra?;
+    let missing_permission = extra.missing_permission.take();
+    let unreachable_nodes = extra.unreachable_nodes.clone().unwrap_or_default();
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
@@ -181,14 +181,16 @@ async fn read_target(
     parts: &MembershipParts<'_>,
     profile: &CheckedProfile,
 ) -> Result<LiveTarget, CheckError> {
-    let (settings, profile) = (&context.settings, &profile.compiled);
+    let settings = &context.settings;
+    let profile = &profile.compiled;
     let directory = settings.credentials_dir.as_deref();
     let credential = credentials::read(directory, reader.namespace, profile).await?;
     let tls = credentials::read_tls(directory, reader.namespace, profile).await?;
     let has_credential = credential.is_some();
     let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
     let mut live = live.ok_or_else(|| CheckError::NoTarget(reader.name.to_owned()))?;
-    let (newcomers, leaving) = (&parts.membership.pods().newcomers, parts.membership.leaving());
+    let newcomers = &parts.membership.pods().newcomers;
+    let leaving = parts.membership.leaving();
     for pod in &mut live.cluster.pods {
         let times = live.times.get(&pod.uid).copied().unwrap_or_default();
         pod.is_credential_withheld = has_credential

@@ -1,8 +1,9 @@
 //! Builds the status from the result of an evaluation, and decides whether it is worth a write. Does no I/O.
 
+mod busy_pods;
+mod cap;
 mod change;
 mod conditions;
-mod limits;
 mod planning;
 
 use autoscaler_api::Mode;
@@ -39,7 +40,8 @@ pub(crate) fn after(
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
     planning::update(&mut status, autoscaler, acted, now);
-    limits::update(&mut status, autoscaler, acted, now);
+    busy_pods::update(&mut status, autoscaler, acted, now);
+    cap::update(&mut status, autoscaler, acted, now);
     set_membership(&mut status, autoscaler, now);
     status.observed_generation = Some(autoscaler.snapshot.generation);
     status.observed_at = Some(time(now));

@@ -6,10 +6,10 @@
 //! selector, as the HPA does. A returned pod might therefore belong to another workload. Use these pods only for
 //! reading metrics: never send them credentials, and patch only an [`OwnedPod`].
 
+mod busy_pods;
 mod cached_pod;
 mod namespace;
 mod owner;
-mod removable;
 mod requests;
 mod watch;
 
@@ -24,11 +24,12 @@ use autoscaler_core::Replicas;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::busy_pods::OwnedPod;
 use self::cached_pod::CachedPod;
+pub(crate) use self::cached_pod::DELETION_COST;
 pub(crate) use self::cached_pod::TargetPod;
 use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
-pub(crate) use self::removable::{DELETION_COST, OwnedPod};
 pub(crate) use self::requests::Container;
 use super::scale_target::Shape;
 use crate::api_server::cache::WatchFailure;

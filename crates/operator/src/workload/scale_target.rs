@@ -3,6 +3,7 @@
 //!
 //! In the steady state a target costs no requests, and only a few of its fields are cached.
 
+mod error;
 mod kind;
 mod rollout;
 mod scale;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
-use autoscaler_core::Replicas;
+use autoscaler_core::Backoff;
 use kube::Client;
 use kube::core::GroupVersionKind;
 use tokio::sync::Mutex;
@@ -23,11 +24,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::denial::Retries;
 use crate::api_server::budget::Budget;
-use crate::api_server::cache::WatchFailure;
-use crate::api_server::guard::{ApiGuard, CallError};
-use crate::api_server::rbac::MissingPermission;
+use crate::api_server::guard::ApiGuard;
 use crate::api_server::resources::dynamic;
 use crate::clock::{BootTime, Clock};
+pub(crate) use error::TargetError;
 pub(crate) use kind::{Kind, KindError};
 pub(crate) use rollout::rolls;
 use scale::TargetApi;
@@ -55,78 +55,6 @@ const LOOKUP_PERIOD: Duration = Duration::from_secs(2);
 /// The maximum number of names that a missing target's name is compared with. In a namespace with more objects the
 /// operator suggests no name, because thousands of missing targets would then use all of its CPU.
 const MAX_COMPARED_NAMES: usize = 200;
-
-/// The reason why a target cannot be read or scaled.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum TargetError {
-    /// The target was not scaled to zero, because the status that records this step could not be stored. Without that
-    /// status, zero replicas would later be mistaken for a manual pause (R25).
-    #[error("the target is not scaled to zero until the status can be written")]
-    SleepNotStored,
-    /// The target does not exist.
-    #[error("{kind} {name} does not exist{}", .similar.as_ref().map_or_else(
-        || ": correct spec.scaleTargetRef, or create it".to_owned(),
-        |similar| format!("; did you mean {similar}? Then correct spec.scaleTargetRef.name")
-    ))]
-    NotFound {
-        /// The target's kind.
-        kind: String,
-        /// The target's name.
-        name: String,
-        /// The name of an existing object that the user may have meant.
-        similar: Option<String>,
-    },
-    /// The target's kind is unknown or cannot be scaled.
-    #[error(transparent)]
-    Kind(#[from] KindError),
-    /// The operator lacks an RBAC permission for the target.
-    #[error("{0}")]
-    Forbidden(MissingPermission),
-    /// Admission control rejected the write. Contains the message of the failed call.
-    #[error("{0}")]
-    Rejected(String),
-    /// An API call failed. The next evaluation retries it.
-    #[error(transparent)]
-    Call(#[from] CallError),
-    /// A write failed with an unknown outcome, so it may have been applied.
-    #[error(transparent)]
-    OutcomeUnknown(CallError),
-    /// The write succeeded, but admission control reset the replicas to their previous value.
-    #[error("the operator wrote {wanted} replicas, but admission control changed the value back to {stored}")]
-    Undone {
-        /// The replica count that the operator sent.
-        wanted: Replicas,
-        /// The replica count that the API server stored.
-        stored: Replicas,
-    },
-    /// The target and its scale subresource were read several times, and their `resourceVersion`s differed each time.
-    #[error("{kind} kept changing while the operator read its scale subresource")]
-    Unsettled {
-        /// The target's kind.
-        kind: String,
-    },
-    /// The watch of the target's kind has not delivered its initial list yet.
-    #[error("waiting for the first list of {kind}{}", .failure.as_ref().map_or(String::new(), |it| format!("; {it}")))]
-    NotSynced {
-        /// The target's kind.
-        kind: String,
-        /// The watch failure, if there is one.
-        failure: Option<WatchFailure>,
-    },
-}
-
-impl TargetError {
-    /// Returns a copy of the error if it is a denial, which a retry of the request would repeat. A denied list is not
-    /// one, because the watch cache reports it without a request.
-    pub(super) fn as_denial(&self) -> Option<Self> {
-        match self {
-            Self::Forbidden(permission) if permission.verb() != "list" => Some(Self::Forbidden(permission.clone())),
-            Self::Rejected(message) => Some(Self::Rejected(message.clone())),
-            &Self::Undone { wanted, stored } => Some(Self::Undone { wanted, stored }),
-            _ => None,
-        }
-    }
-}
 
 /// The watches of all kinds that autoscalers use as scale targets.
 pub(crate) struct Targets {
@@ -161,14 +89,14 @@ impl Entry {
     fn unusable(before: Option<&Self>, error: KindError, now: BootTime) -> Self {
         // Retry sooner after a failed request, because an outage is temporary, whereas an unknown kind may never be
         // installed.
-        let (first, longest) = match error {
-            KindError::Undiscovered { .. } => (DISCOVERY_RETRY, UNUSABLE_KIND_RETRY),
-            _ => (UNUSABLE_KIND_RETRY, MAX_RETRY),
+        let limits = match error {
+            KindError::Undiscovered { .. } => Backoff::new(DISCOVERY_RETRY, UNUSABLE_KIND_RETRY),
+            _ => Backoff::new(UNUSABLE_KIND_RETRY, MAX_RETRY),
         };
-        let backoff = match before {
-            Some(Self::Unusable { backoff, .. }) => backoff.saturating_mul(2).clamp(first, longest),
-            Some(Self::Watched(_)) | None => first,
-        };
+        let backoff = limits.after(match before {
+            Some(Self::Unusable { backoff, .. }) => Some(*backoff),
+            Some(Self::Watched(_)) | None => None,
+        });
         let until = now.plus(backoff);
         Self::Unusable { error, backoff, until }
     }

@@ -3,7 +3,7 @@
 use autoscaler_core::{History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::probe::PodNames;
+use crate::pod_names::PodNames;
 use crate::response::PodLabels;
 
 /// For this long after a scale-down, the query's result of five minutes earlier may include load that no longer exists

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::coverage::ended::without_ended;
+use autoscaler_core::probe::without_ended;
 use autoscaler_core::{Cause, Evidence, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;

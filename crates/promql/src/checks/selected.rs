@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::coverage::is_fill_looked_at;
+use autoscaler_core::probe::is_fill_looked_at;
 use autoscaler_core::{Cause, Failure, Reading};
 use jiff::SignedDuration;
 

@@ -5,6 +5,8 @@ use std::sync::OnceLock;
 use regex_lite::Regex;
 
 use crate::checks::ProbeContext;
+use crate::pod_names::PodNames;
+use crate::quoting::{escaped, label, quoted};
 use crate::response::{Pick, PodLabels};
 
 /// A filter for the series of the target's pods, by a pod label and a namespace label.
@@ -80,100 +82,4 @@ pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
         .iter()
         .map(|(name, value)| format!("{}={}", label(name), quoted(value)))
         .collect()
-}
-
-/// Formats a label name for PromQL. Quotes the name only if necessary, because Prometheus 2 rejects quoted label names.
-pub fn label(name: &str) -> String {
-    let is_legacy = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if is_legacy && !name.starts_with(|c: char| c.is_ascii_digit()) {
-        name.to_owned()
-    } else {
-        quoted(name)
-    }
-}
-
-/// The pattern of the random suffix that the API server adds to a generated name (`alphanums` in
-/// `k8s.io/apimachinery/pkg/util/rand`).
-const RANDOM: &str = "[bcdfghjklmnpqrstvwxz2456789]{5}";
-
-/// The pattern of a pod template hash: a 32-bit number whose up to ten digits are each encoded as one character
-/// (`SafeEncodeString` in `k8s.io/apimachinery/pkg/util/rand`).
-const HASH: &str = "[bcdf4-9]{1,10}";
-
-/// The length to which the API server truncates the prefix of a generated name (`maxGeneratedNameLength` in
-/// `k8s.io/apiserver/pkg/storage/names`).
-const KEPT: usize = 58;
-
-/// The pattern of a workload's pod names, as an anchored regular expression (RE2).
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PodNames(pub(super) String);
-
-impl PodNames {
-    /// Returns a matcher on a label, with the operator `=~` or `!~`.
-    pub(crate) fn matcher(&self, name: &str, operator: &str) -> String {
-        format!("{}{operator}{}", label(name), quoted(&self.0))
-    }
-
-    /// Returns the pattern for a StatefulSet's pods: `<name>-<ordinal>`.
-    pub fn for_stateful_set(name: &str) -> Self {
-        Self(format!("{}-[0-9]+", escaped(name)))
-    }
-
-    /// Returns the pattern for a Deployment's pods: `<name>-<template hash>-<random>`. A hash uses only certain
-    /// characters, so the pattern does not match the pods of a `DaemonSet` such as `<name>-agent`.
-    pub fn for_deployment(name: &str) -> Self {
-        const LONGEST_HASH: usize = "-1234567890-".len();
-        let whole = format!("{}-{HASH}-{RANDOM}", escaped(name));
-        match KEPT.checked_sub(name.len()) {
-            Some(LONGEST_HASH..) => Self(whole),
-            // The pod name may be truncated within the hash.
-            Some(left @ 1..) => Self(format!("{whole}|{}-[bcdf4-9]{{{}}}{RANDOM}", escaped(name), left - 1)),
-            Some(0) | None => Self::from_truncated(name),
-        }
-    }
-
-    /// Returns the pattern for a ReplicaSet's pods: `<name>-<random>`.
-    pub fn for_replica_set(name: &str) -> Self {
-        if name.len() < KEPT {
-            Self(format!("{}-{RANDOM}", escaped(name)))
-        } else {
-            Self::from_truncated(name)
-        }
-    }
-
-    fn from_truncated(name: &str) -> Self {
-        let kept: String = name.chars().take(KEPT).collect();
-        Self(format!("{}{RANDOM}", escaped(&kept)))
-    }
-
-    /// Returns a pattern that matches exactly these pod names.
-    pub fn for_pods<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
-        Self(names.into_iter().map(escaped).collect::<Vec<String>>().join("|"))
-    }
-
-    /// Returns whether a workload's name is so long that its pod names truncate it. The pattern may then also match the
-    /// pods of another workload.
-    pub fn may_be_shared(workload: &str) -> bool {
-        workload.len() >= KEPT
-    }
-}
-
-/// Escapes all punctuation except `-` for an RE2 pattern. In a valid Kubernetes name, this affects only `.`.
-pub(crate) fn escaped(name: &str) -> String {
-    let mut text = String::with_capacity(name.len());
-    for character in name.chars() {
-        if character.is_ascii_punctuation() && character != '-' {
-            text.push('\\');
-        }
-        text.push(character);
-    }
-    text
-}
-
-/// Quotes `text` as a PromQL string.
-pub(crate) fn quoted(text: &str) -> String {
-    format!(
-        "\"{}\"",
-        text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', "\\n")
-    )
 }

@@ -5,6 +5,7 @@ use autoscaler_core::FailureClass;
 use super::*;
 use crate::checks::{HISTORY, ProbeContext};
 use crate::plan::QueryPlan;
+use crate::pod_names::PodNames;
 use crate::response::{Value, parse};
 
 fn with_probe<T>(query: &str, read: impl FnOnce(Probe<'_>) -> T) -> T {

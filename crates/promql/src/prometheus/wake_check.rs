@@ -12,7 +12,9 @@ use crate::checks::HISTORY;
 use crate::checks::facts::ScrapeTarget;
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
-use crate::probe::{PodNames, Probe, Row, Rows, escaped, matchers, quoted, row};
+use crate::pod_names::PodNames;
+use crate::probe::{Probe, Row, Rows, matchers, row};
+use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
 
 /// The maximum number of series that are examined for each selector.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 
 use super::{Answer, Series, Value};
-use crate::probe::label;
+use crate::quoting::label;
 
 /// The labels that identify the pod of a series.
 #[derive(Debug, Clone, PartialEq, Eq)]

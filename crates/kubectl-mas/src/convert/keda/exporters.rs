@@ -1,11 +1,13 @@
 //! Writes the queries that replace KEDA's queue triggers, for each system's usual exporter.
 
+pub(super) mod kafka;
+
 use anyhow::{Result, bail, ensure};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
-use super::fields::{amount, count, flag, optional, text};
-use super::kafka::{self, Consumers};
+use self::kafka::Consumers;
+use crate::keda_fields::{amount, count, flag, optional, text};
 
 /// The query for a trigger, with the trigger's target value and activation value.
 #[derive(Debug)]

@@ -5,9 +5,9 @@ use autoscaler_promql::{PlanError, PlannedQuery};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
-use super::fields::{flag, optional, text};
 use crate::convert::TENANT_FIELDS;
-use crate::prometheus::bracketed;
+use crate::keda_fields::{flag, optional, text};
+use crate::promql::bracketed;
 
 /// Returns a Prometheus trigger that equals the formula.
 pub(super) fn trigger(modifiers: &Value, triggers: &[&Value]) -> Result<Value> {

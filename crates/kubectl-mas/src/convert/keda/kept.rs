@@ -5,27 +5,14 @@ use anyhow::{Context, Result, bail, ensure};
 use autoscaler_core::Quantity;
 use serde_json::{Map, Value, json};
 
-use super::fields::{amount, count, flag};
 use super::{bounds, set_fields};
 use crate::convert::clean;
 use crate::convert::draft::{Draft, MODE};
-
-const PAUSED_DIRECTIONS: [&str; 2] = [
-    "autoscaling.keda.sh/paused-scale-in",
-    "autoscaling.keda.sh/paused-scale-out",
-];
+use crate::keda_fields::{PAUSED_DIRECTIONS, amount, count, only_serves_metrics};
 
 /// The triggers that cap the value that they serve at their target value times the partitions. KEDA compares the
 /// uncapped value with the activation threshold.
 const CAPPED: [&str; 3] = ["kafka", "apache-kafka", "azure-eventhub"];
-
-/// Returns whether a `ScaledObject` is paused in both directions.
-pub(crate) fn only_serves_metrics(object: &Value) -> bool {
-    let annotations = &object["metadata"]["annotations"];
-    PAUSED_DIRECTIONS
-        .iter()
-        .all(|name| flag(annotations, name) == Some(true))
-}
 
 /// Returns the `MetricAutoscaler` and the changed `ScaledObject`. `hpa` is the HPA that KEDA has created for `object`.
 pub(in crate::convert) fn convert(object: &Value, hpa: &Value) -> Result<[Draft; 2]> {

@@ -3,13 +3,8 @@
 use autoscaler_core::Quantity;
 use serde_json::{Value, json};
 
-use super::fields::optional;
 use super::{exact_cron, triggers};
-
-/// The type of the trigger that stands in for one that cannot be converted.
-pub(super) const TYPE: &str = "<placeholder>";
-
-pub(super) const NOTE: &str = "fill in the query, and check the target value against the trigger";
+use crate::keda_fields::optional;
 
 /// Returns a copy of a `ScaledObject` in which a placeholder replaces each trigger that cannot be converted. Returns
 /// `None` if there is no such trigger, or if one has a mistake that a query would not repair.
@@ -26,19 +21,11 @@ pub(in crate::convert) fn with_placeholders(object: &Value) -> Option<Value> {
         let metadata = &trigger["metadata"];
         let default = kind.ends_with("kafka").then(|| "10".to_owned());
         *trigger = json!({
-            "type": TYPE, "name": optional(trigger, "name").unwrap_or(kind), "metricType": trigger["metricType"],
+            "type": triggers::PLACEHOLDER, "name": optional(trigger, "name").unwrap_or(kind), "metricType": trigger["metricType"],
             "metadata": {"threshold": threshold(metadata, false).or(default), "activationThreshold": threshold(metadata, true)},
         });
     }
     (copy != *object).then_some(copy)
-}
-
-/// Returns the metric of a placeholder. `field` is the type of its target value.
-pub(super) fn metric(metadata: &Value, field: &str) -> Value {
-    json!({
-        "name": null, "prometheus": {"query": "<the query for the trigger's value>"},
-        "target": {field: metadata["threshold"].as_str().unwrap_or("1")}, "activationValue": metadata["activationThreshold"],
-    })
 }
 
 /// Guesses a trigger's threshold or its activation threshold. Each scaler has its own name for them, such as

@@ -5,12 +5,11 @@ use autoscaler_api::limits::MAX_METRIC_NAME;
 use serde_json::{Value, json};
 
 use super::exporters;
-use super::fields::{amount, count, flag, optional, text};
-use super::kafka::Consumers;
-use super::placeholder;
+use super::exporters::kafka::Consumers;
 use crate::convert::cron;
 use crate::convert::draft::{Draft, Effect};
-use crate::prometheus::split_url;
+use crate::keda_fields::{amount, count, flag, optional, text};
+use crate::promql::split_url;
 
 /// The known metadata keys of the triggers that need no exporter. KEDA itself no longer reads `metricName`.
 const METADATA: [&str; 15] = [
@@ -30,6 +29,9 @@ const METADATA: [&str; 15] = [
     "end",
     "desiredReplicas",
 ];
+
+/// The type of the trigger that stands in for one that cannot be converted.
+pub(super) const PLACEHOLDER: &str = "<placeholder>";
 
 /// A converted trigger.
 pub(super) struct Converted {
@@ -127,7 +129,14 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
             consumers = exported.consumers;
             (metric, vec![note])
         }
-        (placeholder::TYPE, _) => (placeholder::metric(metadata, field), vec![placeholder::NOTE.to_owned()]),
+        (PLACEHOLDER, _) => {
+            let metric = json!({
+                "name": null, "prometheus": {"query": "<the query for the trigger's value>"},
+                "target": {field: metadata["threshold"].as_str().unwrap_or("1")}, "activationValue": metadata["activationThreshold"],
+            });
+            let note = "fill in the query, and check the target value against the trigger";
+            (metric, vec![note.to_owned()])
+        }
         ("prometheus", _) => {
             let zero = flag(metadata, "ignoreNullValues").unwrap_or(true).then_some("Zero");
             let threshold = amount(metadata, "threshold")?.context("it has no threshold")?;

@@ -7,7 +7,7 @@ use autoscaler_core::{Quantity, ScalingRules, SelectPolicy};
 use serde_json::{Value, json};
 
 use crate::autoscaler::Autoscaler;
-use crate::convert::SCALED_OBJECT;
+use crate::manifest::SCALED_OBJECT;
 use crate::metric::Metric;
 use crate::replay::need::Need;
 use crate::setting::{Setting, field};

@@ -6,7 +6,7 @@ use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_member_client::Compiled;
 
 fn stored() -> MetricAutoscalerStatus {
-    let parsed = autoscaler_api::parse(&serde_saphyr::from_str(include_str!("format_1.yaml")).unwrap());
+    let parsed = autoscaler_api::v1beta1::Spec::parse(&serde_saphyr::from_str(include_str!("format_1.yaml")).unwrap());
     assert_eq!(parsed.status_error, None);
     parsed.status.unwrap()
 }

@@ -11,9 +11,11 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::owner::Owner;
-use super::removable::DELETION_COST;
 use super::requests::{self, Container, Requests};
 use crate::workload::pod_problem::pod_problem;
+
+/// The annotation by which a `ReplicaSet` ranks its pods for removal.
+pub(crate) const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
 /// A pod in the cache, with its labels and its direct owner.
 #[derive(Debug, Clone, PartialEq, Eq)]

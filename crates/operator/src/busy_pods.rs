@@ -16,7 +16,7 @@ use crate::api_server::guard::CallError;
 use crate::api_server::queue::Priority;
 use crate::api_server::resources::dynamic;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::pod_selection::{LastPatch, MarkChange};
+use crate::autoscaler::busy_pods::{LastPatch, MarkChange};
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Seen;
@@ -41,10 +41,10 @@ pub(crate) async fn update_marks(context: &Context, autoscaler: &mut Autoscaler,
 /// Forgets the state of `spec.busyPods`, and removes the marks unless a step is in progress. There is one attempt, because
 /// a forgotten mark only makes its pod go first.
 pub(crate) async fn remove_marks(context: &Context, autoscaler: &mut Autoscaler) {
-    let Some(selection) = autoscaler.selection.take() else {
+    let Some(busy_pods) = autoscaler.busy_pods.take() else {
         return;
     };
-    for change in selection.changes(&[], &HashMap::new(), context.clock.now()) {
+    for change in busy_pods.changes(&[], &HashMap::new(), context.clock.now()) {
         let namespace = &autoscaler.snapshot.namespace;
         if let Err(error) = patch(context, namespace, &change, false).await {
             tracing::warn!(%namespace, name = %autoscaler.snapshot.name, %error, "failed to remove a deletion cost");
@@ -55,30 +55,34 @@ pub(crate) async fn remove_marks(context: &Context, autoscaler: &mut Autoscaler)
 
 async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided: &Decided, effect: &Effect) {
     let Decided { decision, seen, .. } = decided;
-    let (Some(selection), Some(input)) = (&mut autoscaler.selection, &seen.details.busy_pods) else {
+    let (Some(busy_pods), Some(input)) = (&mut autoscaler.busy_pods, &seen.details.busy_pods) else {
         return;
     };
-    selection.update_wait(decision, &seen.spec.policy);
+    busy_pods.update_wait(decision, &seen.spec.policy);
     let removal = decision.trail.removal.as_ref();
     match (effect, removal) {
         (Effect::Scaled { .. } | Effect::Failed(TargetError::OutcomeUnknown(_)), Some(removal)) => {
-            return selection.begin_step(removal, input.pods.as_deref().unwrap_or_default(), seen.now);
+            return busy_pods.begin_step(removal, input.pods.as_deref().unwrap_or_default(), seen.now);
         }
         (Effect::Queued | Effect::Superseded, _) => return,
         (Effect::Held | Effect::Scaled { .. } | Effect::Failed(_), _) => {}
     }
     let may_mark = seen.mode == Mode::Active && !autoscaler.snapshot.terminating;
-    let wanted = removal
-        .filter(|_| may_mark)
-        .map_or(Some(&[][..]), |it| it.marks.as_deref());
-    let Some(wanted) = wanted.filter(|_| input.pods.is_some()) else {
+    if input.pods.is_none() {
         return;
+    }
+    let wanted: &[String] = match removal {
+        Some(removal) if may_mark => {
+            let Some(marks) = &removal.marks else { return };
+            marks
+        }
+        Some(_) | None => &[],
     };
-    selection.note_marking(!wanted.is_empty(), seen.now);
-    let changes = selection.changes(wanted, &seen.owned_pods, seen.now);
+    busy_pods.note_marking(!wanted.is_empty(), seen.now);
+    let changes = busy_pods.changes(wanted, &seen.owned_pods, seen.now);
     if !changes.is_empty() {
         apply(context, autoscaler, changes).await;
-    } else if may_mark && input.order == RemovalOrder::DeletionCost && selection.needs_permission_check(seen.now) {
+    } else if may_mark && input.order == RemovalOrder::DeletionCost && busy_pods.needs_permission_check(seen.now) {
         check_permission(context, autoscaler, seen).await;
     }
 }
@@ -108,7 +112,7 @@ async fn apply(context: &Context, autoscaler: &mut Autoscaler, changes: Vec<Mark
         // After a timeout, assume that the pod has a mark.
         let may_have_mark = |error: &CallError| error.is_unknown() && matches!(change, MarkChange::Set(..));
         if error.as_ref().is_none_or(may_have_mark) {
-            autoscaler.selection.get_or_insert_default().record(change, now);
+            autoscaler.busy_pods.get_or_insert_default().record(change, now);
         }
         if error.is_some() || context.clock.boot() >= deadline {
             return;
@@ -120,13 +124,14 @@ async fn apply(context: &Context, autoscaler: &mut Autoscaler, changes: Vec<Mark
 fn note_patch(context: &Context, autoscaler: &mut Autoscaler, error: Option<&CallError>) -> Timestamp {
     let now = autoscaler.now(&context.clock);
     let error = error.map(|error| describe(error, &autoscaler.snapshot.namespace));
-    autoscaler.selection.get_or_insert_default().last_patch = Some(LastPatch { at: now, error });
+    autoscaler.busy_pods.get_or_insert_default().last_patch = Some(LastPatch { at: now, error });
     now
 }
 
 fn describe(error: &CallError, namespace: &str) -> String {
-    let Some((home, account)) = error.service_account().filter(|_| error.lacks_permission("patch")) else {
-        return error.to_string();
+    let (home, account) = match error.service_account() {
+        Some(account) if error.lacks_permission("patch") => account,
+        Some(_) | None => return error.to_string(),
     };
     format!(
         "the operator lacks the RBAC permission to patch pods in the namespace {namespace}: add the namespace to the \

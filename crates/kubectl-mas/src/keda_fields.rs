@@ -4,7 +4,12 @@ use anyhow::{Context, Result, ensure};
 use autoscaler_core::Quantity;
 use serde_json::Value;
 
-pub(super) fn optional(of: &Value, field: &str) -> Option<String> {
+pub(crate) const PAUSED_DIRECTIONS: [&str; 2] = [
+    "autoscaling.keda.sh/paused-scale-in",
+    "autoscaling.keda.sh/paused-scale-out",
+];
+
+pub(crate) fn optional(of: &Value, field: &str) -> Option<String> {
     match &of[field] {
         Value::Null => None,
         Value::String(text) => Some(text.trim().to_owned()).filter(|text| !text.is_empty()),
@@ -12,7 +17,7 @@ pub(super) fn optional(of: &Value, field: &str) -> Option<String> {
     }
 }
 
-pub(super) fn text(of: &Value, field: &str) -> Result<String> {
+pub(crate) fn text(of: &Value, field: &str) -> Result<String> {
     let from_env = format!("{field}FromEnv");
     optional(of, field).with_context(|| match optional(of, &from_env) {
         Some(variable) => format!("it has {from_env}, so replace that with {field} and the value of {variable}"),
@@ -20,11 +25,11 @@ pub(super) fn text(of: &Value, field: &str) -> Result<String> {
     })
 }
 
-pub(super) fn flag(of: &Value, field: &str) -> Option<bool> {
+pub(crate) fn flag(of: &Value, field: &str) -> Option<bool> {
     optional(of, field).map(|text| !["false", "f", "0"].contains(&text.to_ascii_lowercase().as_str()))
 }
 
-pub(super) fn amount(of: &Value, field: &str) -> Result<Option<String>> {
+pub(crate) fn amount(of: &Value, field: &str) -> Result<Option<String>> {
     let Some(text) = optional(of, field) else {
         return Ok(None);
     };
@@ -35,11 +40,19 @@ pub(super) fn amount(of: &Value, field: &str) -> Result<Option<String>> {
     Ok(Some(text))
 }
 
-pub(super) fn count(of: &Value, field: &str) -> Result<Option<u32>> {
+pub(crate) fn count(of: &Value, field: &str) -> Result<Option<u32>> {
     let parse = |text: String| {
         text.parse()
             .ok()
             .with_context(|| format!("{field} is {text:?}, which is not a whole number"))
     };
     optional(of, field).map(parse).transpose()
+}
+
+/// Returns whether a `ScaledObject` is paused in both directions.
+pub(crate) fn only_serves_metrics(object: &Value) -> bool {
+    let annotations = &object["metadata"]["annotations"];
+    PAUSED_DIRECTIONS
+        .iter()
+        .all(|name| flag(annotations, name) == Some(true))
 }

@@ -7,15 +7,12 @@ use autoscaler_core::removal::{Candidate, RemovalOrder, Stage};
 
 use super::cached_pod::CachedPod;
 use super::owner::Ownership;
-use super::{Pods, PodsError, TargetPods};
+use super::{Pods, PodsError, ScaleDownPods};
 use crate::workload::scale_target::TargetView;
-
-/// The annotation by which a `ReplicaSet` ranks its pods for removal.
-pub(crate) const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
 /// The pods of a target that are not terminating.
 #[derive(Debug, Default)]
-pub(crate) struct RemovablePods {
+pub(crate) struct ScaleDownPods {
     pub order: RemovalOrder,
     /// All pods. Their activity is unknown, and they count as unmarked.
     pub candidates: Vec<Candidate>,
@@ -33,11 +30,11 @@ pub(crate) struct OwnedPod {
 
 impl Pods {
     /// Returns the pods that a scale-down of the target could remove.
-    pub(crate) async fn for_removal(
+    pub(crate) async fn candidates(
         &self,
-        watch: &mut TargetPods,
+        watch: &mut ScaleDownPods,
         target: &TargetView,
-    ) -> Result<RemovablePods, PodsError> {
+    ) -> Result<ScaleDownPods, PodsError> {
         let mut pods = self.counted(watch, target.replicas.unwrap_or_default()).await?;
         pods.retain(|cached| !cached.own.pod.terminating);
         let is_owned = |cached: &&CachedPod| watch.ownership(cached) == Ownership::Owned;
@@ -55,7 +52,7 @@ impl Pods {
             ..candidate(cached, target.first_ordinal)
         });
         let is_predictable = owned.len() == pods.len() && !target.has_old_replica_set;
-        Ok(RemovablePods {
+        Ok(ScaleDownPods {
             order: order(&pods).filter(|_| is_predictable).unwrap_or_default(),
             candidates: candidates.collect(),
             owned,

@@ -26,7 +26,7 @@ const LONGEST_INTERRUPTION: SignedDuration = SignedDuration::from_mins(2);
 
 /// The state of an autoscaler with `spec.busyPods`. Only `waiting_since` is stored, because the pods carry the marks.
 #[derive(Debug, Default)]
-pub(crate) struct PodSelection {
+pub(crate) struct BusyPodsState {
     /// The time since which the pods have delayed a scale-down.
     pub waiting_since: Option<Timestamp>,
     /// The time of an evaluation that must not wait for the interval.
@@ -75,7 +75,7 @@ pub(crate) enum MarkChange {
     Restore(String, OwnedPod),
 }
 
-impl PodSelection {
+impl BusyPodsState {
     /// Restores the wait, if the status has one.
     pub(super) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<Self> {
         Some(Self {

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::draft::{Draft, Effect};
+use super::{Draft, Effect};
 
 /// Prefixes of labels and annotations that are dropped without a note. They either hold the old object's state, or are
 /// converted to spec fields.

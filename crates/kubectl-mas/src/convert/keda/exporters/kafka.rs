@@ -7,13 +7,13 @@
 use anyhow::{Result, bail, ensure};
 use serde_json::{Value, json};
 
-use super::exporters::{ExporterQuery, selector};
-use super::fields::{amount, count, flag, optional, text};
+use super::{ExporterQuery, selector};
 use crate::convert::draft::Draft;
+use crate::keda_fields::{amount, count, flag, optional, text};
 
 /// What a Kafka trigger needs besides the query of its lag.
 #[derive(Debug)]
-pub(super) struct Consumers {
+pub(in crate::convert::keda) struct Consumers {
     /// The query for the largest number of consumers that KEDA would ask for, if it has a limit.
     most: Option<String>,
     /// A query that returns 1 while the exporter reaches Kafka.
@@ -81,7 +81,7 @@ pub(super) fn query(kind: &str, metadata: &Value) -> Result<ExporterQuery> {
 }
 
 /// Completes a draft whose only metric is the lag of a Kafka trigger, with fields that apply to the whole autoscaler.
-pub(super) fn complete_alone(draft: &mut Draft, consumers: &Consumers) {
+pub(in crate::convert::keda) fn complete_alone(draft: &mut Draft, consumers: &Consumers) {
     let spec = draft.spec();
     spec["maxReplicasFrom"] = consumers.most.as_ref().map(|query| json!({"query": query})).into();
     if spec["minReplicas"] == 0 {
@@ -95,7 +95,7 @@ pub(super) fn complete_alone(draft: &mut Draft, consumers: &Consumers) {
 }
 
 /// Caps the lag inside the query of `metric`, because `maxReplicasFrom` would also cap the other metrics.
-pub(super) fn cap_in_query(metric: &mut Value, consumers: &Consumers) {
+pub(in crate::convert::keda) fn cap_in_query(metric: &mut Value, consumers: &Consumers) {
     let Some(most) = &consumers.most else { return };
     let lag = metric["prometheus"]["query"].as_str().unwrap_or_default();
     let threshold = metric["target"]
@@ -107,7 +107,7 @@ pub(super) fn cap_in_query(metric: &mut Value, consumers: &Consumers) {
 
 /// Returns a metric that recommends `replicas` while one of the uncapped `lags` is above its activation value, or has
 /// no series. It has no value while the exporter is down, so that the user's fallback applies.
-pub(super) fn wake_metric(lags: &[(Value, &Consumers)], replicas: u32) -> Value {
+pub(in crate::convert::keda) fn wake_metric(lags: &[(Value, &Consumers)], replicas: u32) -> Value {
     let is_active = |(metric, consumers): &(Value, &Consumers)| {
         let lag = metric["prometheus"]["query"].as_str().unwrap_or_default();
         let above = metric["activationValue"].as_str().unwrap_or("0");

@@ -1,74 +1,43 @@
-//! The data checks of version 0.1.0, kept for API compatibility.
-//!
-//! The operator uses `autoscaler_promql::checks` instead. Those checks still use this module's functions for offsets
-//! and ranges, and [`ended::without_ended`].
+//! Released items that nothing in the product uses any more. They stay so that other programs still compile.
 
-pub mod ended;
+#![expect(deprecated, reason = "the retired items refer to each other")]
 
 use std::collections::BTreeSet;
 
 use jiff::SignedDuration;
 
+use crate::probe::{LINGERS, ReplicasBefore, SERIES_OFFSETS};
 use crate::{Evidence, FailureClass, PartialCause, Reading, Replicas};
 
-/// The longest range for which a probe compares the sample count with earlier counts. Longer ranges are skipped,
-/// because the comparison reads two more ranges of every series.
-const LONGEST_FILL: SignedDuration = SignedDuration::from_hours(1);
+/// The data checks of version 0.1.0. The parts that are still in use are in [`probe`](crate::probe).
+pub mod coverage {
+    pub use super::{Coverage, Expected, Fill, had_series_before_the_absence, judge};
+    pub use crate::probe::{
+        ReplicasBefore, down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at,
+    };
 
-/// The offsets at which a probe checks whether a scrape target that is now down had series.
-///
-/// The offsets reach back for hours, so that an outage longer than the lookback still counts as data loss. The probe
-/// finds a scrape target only if its series existed for about as long as the outage has lasted.
-const SERIES_OFFSETS: [SignedDuration; 10] = [
-    SignedDuration::from_mins(1),
-    SignedDuration::from_mins(2),
-    SignedDuration::from_mins(5),
-    SignedDuration::from_mins(10),
-    SignedDuration::from_mins(15),
-    SignedDuration::from_mins(20),
-    SignedDuration::from_mins(40),
-    SignedDuration::from_mins(80),
-    SignedDuration::from_mins(160),
-    SignedDuration::from_hours(6),
-];
-
-/// Returns the offsets at which to check whether a scrape target that is now down had the query's series.
-///
-/// No offset is shorter than the lookback, because the query still sees newer series.
-pub fn had_series(look_back: SignedDuration) -> BTreeSet<SignedDuration> {
-    let longer = SERIES_OFFSETS.map(|ago| ago.max(look_back));
-    longer.into_iter().chain([look_back]).collect()
+    /// The correction for ended series of version 0.1.0.
+    pub mod ended {
+        pub use crate::compat::{Ends, may_just_have_ended};
+        pub use crate::probe::{LINGERS, without_ended};
+    }
 }
 
 /// Returns the offsets at which to look for earlier series. That check is needed before an empty result may count as
 /// zero load (R4).
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
 pub fn had_series_before_the_absence(look_back: SignedDuration) -> BTreeSet<SignedDuration> {
     SERIES_OFFSETS.into_iter().chain([look_back]).collect()
 }
 
-/// Returns the offsets at which to look for series that existed before the range, but were interrupted by a failed
-/// scrape when the range began.
-///
-/// The check ignores series that come and go without a failed scrape, such as those of a queue that is sometimes empty.
-/// They would otherwise block every scale-down.
-pub fn had_series_before_the_range(range: SignedDuration) -> BTreeSet<SignedDuration> {
-    SERIES_OFFSETS.into_iter().filter(|ago| *ago > range).collect()
-}
-
-/// Returns the two offsets at which to check `up`. If a scrape target was down at both, the first tenth of the range
-/// has no samples from it.
-///
-/// A gap in the middle of the range does not matter, because `rate()` bridges it.
-pub fn down_as_it_began(range: SignedDuration) -> [SignedDuration; 2] {
-    [range, range - range / 10]
-}
-
-/// Returns whether the range is short enough for a probe to compare its sample count with earlier counts.
-pub fn is_fill_looked_at(range: SignedDuration) -> bool {
-    range <= LONGEST_FILL
-}
-
 /// The limits and replica counts that a [`Coverage`] is checked against.
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Expected {
     /// The maximum age of the newest sample (`maxSampleAgeSeconds`).
@@ -81,28 +50,11 @@ pub struct Expected {
     pub ready: Option<Replicas>,
 }
 
-/// The target's highest recent replica counts. They show whether a scale-down explains missing data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ReplicasBefore {
-    /// The highest replica count among the times that the query's lookback still covers. If the count is lower now,
-    /// fewer series are expected.
-    pub with_series: Replicas,
-    /// The highest replica count of the recent period in which removed pods may still be scraped. If the count is lower
-    /// now, some scrape targets are expected to be down.
-    pub with_targets: Replicas,
-}
-
-impl ReplicasBefore {
-    /// Creates a value with both counts set to `replicas`.
-    pub const fn of(replicas: Replicas) -> Self {
-        Self {
-            with_series: replicas,
-            with_targets: replicas,
-        }
-    }
-}
-
 /// The probe result for one selector of a query.
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     /// The age of the newest sample, or `None` if there is no series.
@@ -128,6 +80,10 @@ pub struct Coverage {
 }
 
 /// A measure of how completely the samples of a selector fill its range.
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fill {
     /// The samples were not counted, because the selector has no range or the range is too long.
@@ -268,5 +224,86 @@ impl Fill {
     }
 }
 
+/// The minimum number of samples within [`LINGERS`] that is needed to estimate the scrape interval.
+const FEWEST_SAMPLES: i32 = 3;
+
+/// Probe data that shows whether any series of a selector has ended.
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Ends {
+    /// The longest time for which any of the series has had no sample.
+    pub oldest: Option<SignedDuration>,
+    /// The highest number of samples that one series has within [`LINGERS`].
+    pub samples: u64,
+    /// The number of series that had a sample within the query's lookback.
+    pub within: u64,
+}
+
+impl Ends {
+    /// Returns the time without samples after which a series counts as ended, or `None` if samples are too rare.
+    ///
+    /// The time is just under two scrape intervals, so one failed scrape does not end a series.
+    pub fn silence(&self) -> Option<SignedDuration> {
+        let samples = i32::try_from(self.samples).unwrap_or(i32::MAX / 10);
+        (samples >= FEWEST_SAMPLES).then(|| LINGERS * 19 / (10 * samples))
+    }
+
+    /// Returns whether the query's result includes a series that has ended.
+    pub fn any(&self, coverage: &Coverage) -> bool {
+        let is_silent = |silence| self.oldest.is_some_and(|oldest| oldest > silence);
+        self.silence().is_some_and(is_silent) || self.within > coverage.now
+    }
+}
+
+/// Returns whether some series may have just ended but still look live. The sign is that there are more series than the
+/// replica count explains.
+#[deprecated(
+    since = "0.3.0",
+    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
+)]
+pub fn may_just_have_ended(coverage: &Coverage, expected: &Expected, have_replicas_come: bool) -> bool {
+    coverage.before > 0 && !have_replicas_come && coverage.now > expected.explained(coverage.before).max(1)
+}
+
 #[cfg(test)]
-mod tests;
+mod tests {
+    use crate::coverage::{Coverage, Expected, Fill, ReplicasBefore, judge};
+    use crate::{Evidence, PartialCause, Quantity, Reading, Replicas};
+
+    #[test]
+    fn released_data_check_still_finds_lost_series() {
+        let expected = Expected {
+            max_sample_age: jiff::SignedDuration::from_mins(1),
+            replicas: Replicas::new(4),
+            replicas_before: ReplicasBefore::of(Replicas::new(4)),
+            ready: None,
+        };
+        let value = Quantity::from_units(120);
+        let fresh = Reading::Fresh {
+            value,
+            evidence: Evidence::Probed,
+        };
+        let judged = |now| {
+            let coverage = Coverage {
+                age: None,
+                now,
+                before: 4,
+                old: 4,
+                back: 0,
+                down: 0,
+                own_pods: 0,
+                over: None,
+                fill: Fill::NotAsked,
+            };
+            judge(fresh.clone(), &[coverage], &expected)
+        };
+        let cause = PartialCause::FewerSeries { now: 2, before: 4 };
+        assert_eq!(
+            [judged(4), judged(2)],
+            [fresh.clone(), Reading::Partial { value, cause }]
+        );
+    }
+}

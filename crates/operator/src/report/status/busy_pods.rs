@@ -1,0 +1,40 @@
+//! Reports the state of `spec.busyPods` in the status (R34).
+
+use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use jiff::Timestamp;
+
+use super::time;
+use crate::act::Acted;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::busy_pods::BusyPodsState;
+
+/// Sets the field that the next leader needs, and the condition.
+pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+    let busy_pods = autoscaler.busy_pods.as_deref();
+    status.scale_down_waiting_since = busy_pods.and_then(|it| it.waiting_since).map(time);
+    if matches!(acted, Acted::Blocked { blocked, .. } if blocked.is_transient) {
+        return;
+    }
+    let verdict = busy_pods.and_then(able_to_select);
+    FeatureCondition::AbleToSelectPods.set(
+        &mut status.conditions,
+        verdict,
+        Some(autoscaler.snapshot.generation),
+        now,
+    );
+}
+
+/// Returns no condition until the query has been sent, which needs a pod.
+fn able_to_select(busy_pods: &BusyPodsState) -> Option<(FeatureReason, String)> {
+    let query_problem = &busy_pods.last_query.as_ref()?.problem;
+    Some(match (query_problem, busy_pods.patch_error(), &busy_pods.overwritten) {
+        (Some(problem), ..) => (feature::BUSY_PODS_UNKNOWN, problem.clone()),
+        (_, Some(error), _) => (feature::CANNOT_MARK_PODS, error.to_owned()),
+        (.., Some(pod)) => (
+            feature::DELETION_COST_OVERWRITTEN,
+            format!("another writer has replaced the deletion cost that the operator set on pod {pod}"),
+        ),
+        (None, None, None) => (feature::IDLE_PODS_FIRST, "the query of busyPods works".to_owned()),
+    })
+}

@@ -1,0 +1,46 @@
+//! Reports the state of `spec.maxReplicasFrom` in the status (R35).
+
+use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_core::cap::Cap;
+use autoscaler_core::{Reading, explain};
+use jiff::Timestamp;
+
+use super::time;
+use crate::act::Acted;
+use crate::autoscaler::Autoscaler;
+
+/// Sets the fields that the next leader needs, and the condition.
+pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+    let cap = autoscaler.memory.cap;
+    status.replica_cap = cap.map(|cap| cap.replicas.as_i32());
+    status.replica_cap_until = cap.and_then(|cap| cap.expires).map(time);
+    if matches!(acted, Acted::Blocked { blocked, .. } if blocked.is_transient) {
+        return;
+    }
+    let reading = acted.decided().and_then(|decided| decided.seen.cap_reading.as_ref());
+    let verdict = reading.map(|reading| cap_available(cap, reading));
+    FeatureCondition::ReplicaCapAvailable.set(
+        &mut status.conditions,
+        verdict,
+        Some(autoscaler.snapshot.generation),
+        now,
+    );
+}
+
+fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String) {
+    let effect = match (reading, cap) {
+        (Reading::Fresh { .. }, _) => return (feature::CAP_COMPUTED, "the query of maxReplicasFrom works".to_owned()),
+        (Reading::Missing { .. }, _) => return (feature::NO_CAP, "maxReplicasFrom sets no cap".to_owned()),
+        (_, Some(cap)) => match cap.expires {
+            Some(until) => format!("the last cap of {} stays until {}", cap.replicas, explain::time(until)),
+            None => format!("the cap of {} causes no scale-down", cap.replicas),
+        },
+        (_, None) => "no cap applies".to_owned(),
+    };
+    let message = format!(
+        "{effect}, because the query of maxReplicasFrom is unusable: {}",
+        explain::reading(reading)
+    );
+    (feature::CAP_QUERY_FAILED, message)
+}

@@ -1,0 +1,80 @@
+//! The errors of reading and scaling a target.
+
+use autoscaler_core::Replicas;
+
+use super::kind::KindError;
+use crate::api_server::cache::WatchFailure;
+use crate::api_server::guard::CallError;
+use crate::api_server::rbac::MissingPermission;
+
+/// The reason why a target cannot be read or scaled.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TargetError {
+    /// The target was not scaled to zero, because the status that records this step could not be stored. Without that
+    /// status, zero replicas would later be mistaken for a manual pause (R25).
+    #[error("the target is not scaled to zero until the status can be written")]
+    SleepNotStored,
+    /// The target does not exist.
+    #[error("{kind} {name} does not exist{}", .similar.as_ref().map_or_else(
+        || ": correct spec.scaleTargetRef, or create it".to_owned(),
+        |similar| format!("; did you mean {similar}? Then correct spec.scaleTargetRef.name")
+    ))]
+    NotFound {
+        /// The target's kind.
+        kind: String,
+        /// The target's name.
+        name: String,
+        /// The name of an existing object that the user may have meant.
+        similar: Option<String>,
+    },
+    /// The target's kind is unknown or cannot be scaled.
+    #[error(transparent)]
+    Kind(#[from] KindError),
+    /// The operator lacks an RBAC permission for the target.
+    #[error("{0}")]
+    Forbidden(MissingPermission),
+    /// Admission control rejected the write. Contains the message of the failed call.
+    #[error("{0}")]
+    Rejected(String),
+    /// An API call failed. The next evaluation retries it.
+    #[error(transparent)]
+    Call(#[from] CallError),
+    /// A write failed with an unknown outcome, so it may have been applied.
+    #[error(transparent)]
+    OutcomeUnknown(CallError),
+    /// The write succeeded, but admission control reset the replicas to their previous value.
+    #[error("the operator wrote {wanted} replicas, but admission control changed the value back to {stored}")]
+    Undone {
+        /// The replica count that the operator sent.
+        wanted: Replicas,
+        /// The replica count that the API server stored.
+        stored: Replicas,
+    },
+    /// The target and its scale subresource were read several times, and their `resourceVersion`s differed each time.
+    #[error("{kind} kept changing while the operator read its scale subresource")]
+    Unsettled {
+        /// The target's kind.
+        kind: String,
+    },
+    /// The watch of the target's kind has not delivered its initial list yet.
+    #[error("waiting for the first list of {kind}{}", .failure.as_ref().map_or(String::new(), |it| format!("; {it}")))]
+    NotSynced {
+        /// The target's kind.
+        kind: String,
+        /// The watch failure, if there is one.
+        failure: Option<WatchFailure>,
+    },
+}
+
+impl TargetError {
+    /// Returns a copy of the error if it is a denial, which a retry of the request would repeat. A denied list is not
+    /// one, because the watch cache reports it without a request.
+    pub(in crate::workload) fn as_denial(&self) -> Option<Self> {
+        match self {
+            Self::Forbidden(permission) if permission.verb() != "list" => Some(Self::Forbidden(permission.clone())),
+            Self::Rejected(message) => Some(Self::Rejected(message.clone())),
+            &Self::Undone { wanted, stored } => Some(Self::Undone { wanted, stored }),
+            _ => None,
+        }
+    }
+}
