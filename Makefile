@@ -176,7 +176,7 @@ test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave w
 
 # Prints a table, and also checks the guaranteed times, which the ordinary tests do not.
 .PHONY: membership-numbers
-membership-numbers: binaries ## Measure the guarantees of docs/guide/stateful.md with the crash walk, a 5-3-5 cycle and aborts
+membership-numbers: binaries ## Measure the guarantees of docs/benchmarks.md with the crash walk, a 5-3-5 cycle and aborts
 	@# The table is printed only if every test has reported its figures.
 	MEMBERSHIP_NUMBERS=1 $(CARGO) test --locked --workspace --test apiserver -- --nocapture --test-threads 12 \
 		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null

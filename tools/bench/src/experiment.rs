@@ -87,7 +87,7 @@ impl Experiment {
         figures.step.given_up = Some(given_up().await - given_up_before);
         figures.step.changes_of_leader = Some(self.lease_transitions().await? - lease_transitions);
         if run.is_baseline() {
-            // The aim for memory refers to a baseline run, so its peak includes the status writes of the last step.
+            // A baseline run is compared with the HPA, so its peak includes the status writes of the last step.
             self.requests()?.wait_until_written().await?;
         }
         figures.peak_mebibytes = figures.peak_mebibytes.max(Usage::read(&pids)?.peak_mebibytes);

@@ -8,9 +8,9 @@ use anyhow::{Context, Result};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::metrics_api::Keda;
 
-use crate::contender::Contender::{Hpa, Plain, Series};
+use crate::contender::Contender::Plain;
 use crate::figures::{Figures, Time};
-use crate::run::{Run, Workload};
+use crate::run::Run;
 use crate::usage;
 
 const PAGE: &str = include_str!("page.md");
@@ -36,7 +36,6 @@ pub(crate) fn write(results: &Path, docs: &Path) -> Result<()> {
     let runs: Vec<Figures> = runs.collect::<Result<_>>()?;
     let parts = [
         ("{ratios}", ratios(&runs)),
-        ("{aims}", aims(&runs).context("a figure is missing")?),
         ("{steps}", steps(&runs)),
         ("{times}", times(&runs)),
         ("{costs}", costs(&runs)),
@@ -74,46 +73,6 @@ fn ratios(runs: &[Figures]) -> String {
         .map(|other| format!("{} (N = {})", other.run, other.run.size))
         .collect();
     table(&format!(" | {}", head.join(" | ")), COSTS.iter().map(row))
-}
-
-fn aims(runs: &[Figures]) -> Option<String> {
-    let ready = |contender, size| find(runs, Run::ready(contender, size));
-    let (plain, series) = (ready(Plain, 5_000)?, ready(Series, 5_000)?);
-    let unready = find(runs, Run::new(Plain, 5_000, Workload::Unready))?;
-    let forecast = find(runs, Run::new(Plain, 10_000, Workload::Forecast))?;
-    let aims = [
-        (
-            "seconds from a readable sample to the write, p50 of 200",
-            ready(Plain, 200)?.step.median.seconds,
-            2.0,
-        ),
-        (
-            "step of 5,000 with `series`, divided by the bare client's time",
-            series.step.last.seconds / series.bare_client?,
-            1.5,
-        ),
-        (
-            "peak memory at 5,000, divided by the HPA controller's",
-            plain.peak_mebibytes / ready(Hpa, 5_000)?.peak_mebibytes,
-            0.8,
-        ),
-        ("peak MiB at 10,000 with forecasts", forecast.peak_mebibytes, 200.0),
-        (
-            "requests per minute at 5,000 with no Ready pod",
-            unready.rest.requests,
-            150.0,
-        ),
-        (
-            "step of 5,000 with no Ready pod, divided by the step with Ready pods",
-            unready.step.last.seconds / plain.step.last.seconds,
-            1.5,
-        ),
-    ];
-    let row = |(name, measured, aim): (&str, f64, f64)| {
-        let is_met = if measured <= aim { "yes" } else { "**no**" };
-        vec![name.to_owned(), number(measured), number(aim), is_met.to_owned()]
-    };
-    Some(table(" | measured | aim: at most | met", aims.into_iter().map(row)))
 }
 
 fn steps(runs: &[Figures]) -> String {
