@@ -1,6 +1,8 @@
 //! The operator beside real tools that also write a workload: KEDA, Flagger, Argo Rollouts and Helm. The pods are
 //! simulated. `make test-integrations` runs these tests in their own network namespace.
 
+#![expect(clippy::print_stdout, reason = "the replica counts are a result of the suite")]
+
 mod delivery;
 mod helm;
 mod keda;

@@ -209,8 +209,10 @@ async fn denied_status_writes_back_off_and_do_not_repeat_events() {
         let events = env.events("web", reason).await;
         assert_eq!(events.len(), 1, "{events:#?}");
     }
-    let mut unseen = MetricAutoscalerStatus::default();
-    unseen.observed_generation = Some(-1);
+    let unseen = MetricAutoscalerStatus {
+        observed_generation: Some(-1),
+        ..MetricAutoscalerStatus::default()
+    };
     assert_eq!(env.status("web").await, unseen);
     // Denied writes back off: one at the start, and then after 1, 2, 4, 8 and more seconds.
     operator.wait_evaluations(8).await;

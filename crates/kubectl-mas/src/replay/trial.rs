@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use anyhow::Result;
 use autoscaler_api::limits::MAX_READY_AFTER_SECONDS;
+use autoscaler_core::Target;
 use json_patch::Patch;
 use serde::Serialize;
 
@@ -200,7 +201,7 @@ impl Data<'_> {
         if needs_time_zone {
             edit.yaml.push_str(TIME_ZONE_COMMENT);
         }
-        let amount = |metric: &Metric| metric.policy.target.map(|target| target.amount());
+        let amount = |metric: &Metric| metric.policy.target.map(Target::amount);
         let mut metrics = tried.metrics.iter().zip(&named.metrics);
         Ok(Suggestion {
             changes: settings.iter().map(|it| change::describe(named, it)).collect(),

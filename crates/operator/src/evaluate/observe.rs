@@ -222,7 +222,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             Ok(()) => {}
             // An operation must be aborted at once, without a wait for queries (M12).
             Err(found) if found.reason == reason::TARGET_CONFLICT && !input.has_operation => {
-                conflict = Some(found.message)
+                conflict = Some(found.message);
             }
             Err(obstacle) => return Err(obstacle.with_target(&target)),
         }

@@ -153,10 +153,10 @@ fn late_steps(load: Data<'_>) -> Vec<usize> {
     let base = load.choice.base();
     let schedules = Calendar::new(&base.spec).schedules;
     let is_held = |step: usize, ready: u32| {
-        let scheduled = schedules.at(load.timeline.grid.time(step));
+        let now = schedules.at(load.timeline.grid.time(step));
         let cap = load.loads.get(CAP).and_then(|caps| caps.totals[step].number());
-        scheduled.is_off()
-            || ready >= scheduled.effective_bounds(base.policy.bounds).1.get()
+        now.is_off()
+            || ready >= now.effective_bounds(base.policy.bounds).1.get()
             || cap.is_some_and(|cap| f64::from(ready) + 1.0 > cap.as_f64())
     };
     let is_late = |step: &usize| {
