@@ -90,7 +90,7 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
     web["metadata"]["ownerReferences"] =
         json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid, "controller": true}]);
     env.create(&web.to_string()).await;
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "TargetManaged").await,
@@ -105,7 +105,7 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
     }
     // The message still names the owner after the operator has restored the minimum.
     env.wait_wanted("Deployment", "web", 3).await;
-    env.wait_evaluations(2).await;
+    operator.wait_evaluations(2).await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "Contended").await,
         &["owner", "gitops.md"],
