@@ -549,9 +549,12 @@ spec:
               schedules:
                 description: Only in v1beta1.
                 type: array
-                maxItems: 32
                 items:
                   type: object
+                  required:
+                  - from
+                  - name
+                  - until
                   properties:
                     days:
                       description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
@@ -597,19 +600,16 @@ spec:
                         after from is on the next day.
                       type: string
                       maxLength: 64
-                  required:
-                  - from
-                  - name
-                  - until
                   x-kubernetes-validations:
                   - rule: has(self.minReplicas) || has(self.maxReplicas)
                     message: a schedule needs minReplicas, maxReplicas or both
                   - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
                     message: minReplicas must not be larger than maxReplicas
                     fieldPath: .minReplicas
-                x-kubernetes-list-type: map
+                maxItems: 32
                 x-kubernetes-list-map-keys:
                 - name
+                x-kubernetes-list-type: map
               forecast:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
@@ -1325,7 +1325,6 @@ spec:
 
                   Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`
                 type: array
-                maxItems: 8
                 items:
                   type: object
                   properties:
@@ -1346,6 +1345,9 @@ spec:
 
                         Example: `{name: cpu, container: app, target: {averageUtilization: 60}}`
                       type: object
+                      required:
+                      - container
+                      - name
                       properties:
                         container:
                           description: Name of the container.
@@ -1407,9 +1409,6 @@ spec:
                             message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
-                      required:
-                      - container
-                      - name
                       x-kubernetes-validations:
                       - rule: >-
                           has(self.target) && !has(self.targetAverageUtilization) &&
@@ -1433,10 +1432,13 @@ spec:
 
                         Example: `{metric: {name: queue-length, selector: {matchLabels: {queue: orders}}}, target: {averageValue: 30}}`
                       type: object
+                      required: []
                       properties:
                         metric:
                           description: The metric's name and selector.
                           type: object
+                          required:
+                          - name
                           properties:
                             name:
                               description: Name of the metric.
@@ -1455,6 +1457,9 @@ spec:
                                   type: array
                                   items:
                                     type: object
+                                    required:
+                                    - key
+                                    - operator
                                     properties:
                                       key:
                                         description: The label.
@@ -1475,9 +1480,6 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
-                                    required:
-                                    - key
-                                    - operator
                                   maxItems: 16
                                 matchLabels:
                                   description: Labels with the value that they must have.
@@ -1486,8 +1488,6 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
-                          required:
-                          - name
                         target:
                           description: "The target value for the sum of the metric's values: value (in total) or averageValue (for each replica)."
                           type: object
@@ -1547,7 +1547,6 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
-                      required: []
                       not:
                         anyOf:
                         - required:
@@ -1580,10 +1579,14 @@ spec:
                         A metric of one other object, such as an Ingress, from an adapter of the custom
                         metrics API.
                       type: object
+                      required: []
                       properties:
                         describedObject:
                           description: The object that the metric describes, in the same namespace.
                           type: object
+                          required:
+                          - kind
+                          - name
                           properties:
                             apiVersion:
                               description: API group and version of the object, such as networking.k8s.io/v1. Default v1.
@@ -1602,12 +1605,11 @@ spec:
                               x-kubernetes-validations:
                               - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                                 message: name must not contain '/' or '%', and must not be '.' or '..'
-                          required:
-                          - kind
-                          - name
                         metric:
                           description: The metric's name and selector.
                           type: object
+                          required:
+                          - name
                           properties:
                             name:
                               description: Name of the metric.
@@ -1626,6 +1628,9 @@ spec:
                                   type: array
                                   items:
                                     type: object
+                                    required:
+                                    - key
+                                    - operator
                                     properties:
                                       key:
                                         description: The label.
@@ -1646,9 +1651,6 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
-                                    required:
-                                    - key
-                                    - operator
                                   maxItems: 16
                                 matchLabels:
                                   description: Labels with the value that they must have.
@@ -1657,8 +1659,6 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
-                          required:
-                          - name
                         target:
                           description: "The target value: value (in total) or averageValue (for each replica)."
                           type: object
@@ -1738,7 +1738,6 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
-                      required: []
                       not:
                         anyOf:
                         - required:
@@ -1760,10 +1759,13 @@ spec:
 
                         Example: `{metric: {name: requests-per-second}, target: {averageValue: 100}}`
                       type: object
+                      required: []
                       properties:
                         metric:
                           description: The metric's name and selector.
                           type: object
+                          required:
+                          - name
                           properties:
                             name:
                               description: Name of the metric.
@@ -1782,6 +1784,9 @@ spec:
                                   type: array
                                   items:
                                     type: object
+                                    required:
+                                    - key
+                                    - operator
                                     properties:
                                       key:
                                         description: The label.
@@ -1802,9 +1807,6 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
-                                    required:
-                                    - key
-                                    - operator
                                   maxItems: 16
                                 matchLabels:
                                   description: Labels with the value that they must have.
@@ -1813,8 +1815,6 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
-                          required:
-                          - name
                         target:
                           description: "The target value for each pod: set averageValue."
                           type: object
@@ -1867,7 +1867,6 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
-                      required: []
                       not:
                         anyOf:
                         - required:
@@ -1884,6 +1883,8 @@ spec:
                     prometheus:
                       description: A PromQL query. Set target next to prometheus, not inside it.
                       type: object
+                      required:
+                      - query
                       properties:
                         lookBackSeconds:
                           description: "How far the query looks back, in seconds: 1 to 86400. Set it only if the query uses a recording rule, because a recording rule hides its range. Default: the longest range in the query, plus the range of a subquery around it. A selector without a range counts as 300. Offsets do not count."
@@ -1946,8 +1947,6 @@ spec:
                             message: >-
                               must be the name that the administrator has given a source, such as team-a, and
                               not a URL
-                      required:
-                      - query
                       x-kubernetes-validations:
                       - rule: "!has(self.series) || !has(self.perPod)"
                         message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
@@ -1957,6 +1956,8 @@ spec:
 
                         Example: `{name: cpu, target: {averageUtilization: 60}}`
                       type: object
+                      required:
+                      - name
                       properties:
                         name:
                           description: "Name of the resource: cpu or memory."
@@ -2013,8 +2014,6 @@ spec:
                             message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
-                      required:
-                      - name
                       x-kubernetes-validations:
                       - rule: >-
                           has(self.target) && !has(self.targetAverageUtilization) &&
@@ -2112,12 +2111,12 @@ spec:
                   - rule: "!has(self.dataChecks) || has(self.prometheus)"
                     message: dataChecks is only for a PromQL query
                     fieldPath: .dataChecks
+                maxItems: 8
                 x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
                 - rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
                   message: each name must be unique in the list
               minReplicas:
-                default: 1
                 description: |-
                   The minimum number of replicas. Default 1.
 
@@ -2126,9 +2125,10 @@ spec:
                   Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.
 
                   If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
+                default: 1
+                type: integer
                 maximum: 2147483647
                 minimum: 0
-                type: integer
               mode:
                 default: Active
                 description: |-
@@ -2202,9 +2202,12 @@ spec:
 
                   Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
                 type: array
-                maxItems: 32
                 items:
                   type: object
+                  required:
+                  - from
+                  - name
+                  - until
                   properties:
                     days:
                       description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
@@ -2250,19 +2253,16 @@ spec:
                         after from is on the next day.
                       type: string
                       maxLength: 64
-                  required:
-                  - from
-                  - name
-                  - until
                   x-kubernetes-validations:
                   - rule: has(self.minReplicas) || has(self.maxReplicas)
                     message: a schedule needs minReplicas, maxReplicas or both
                   - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
                     message: minReplicas must not be larger than maxReplicas
                     fieldPath: .minReplicas
-                x-kubernetes-list-type: map
+                maxItems: 32
                 x-kubernetes-list-map-keys:
                 - name
+                x-kubernetes-list-type: map
               forecast:
                 description: >-
                   Adds replicas before a load that repeats daily, so that they are Ready when it
@@ -2270,6 +2270,8 @@ spec:
                   target.averageValue, and neither perPod nor series. It never lowers the replica count. Use
                   kubectl mas replay --suggest to find out whether it suits your load.
                 type: object
+                required:
+                - readyAfterSeconds
                 properties:
                   readyAfterSeconds:
                     description: >-
@@ -2279,11 +2281,12 @@ spec:
                     type: integer
                     maximum: 3600
                     minimum: 0
-                required:
-                - readyAfterSeconds
               busyPods:
                 description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
                 type: object
+                required:
+                - maxWaitSeconds
+                - query
                 properties:
                   maxWaitSeconds:
                     description: "The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the smallest values are removed. With 0, the operator only prefers idle pods."
@@ -2298,15 +2301,14 @@ spec:
                     type: string
                     maxLength: 4096
                     minLength: 1
-                required:
-                - maxWaitSeconds
-                - query
               maxReplicasFrom:
                 description: >-
                   Caps what the metrics and the forecast recommend, for example at the number of
                   Kafka partitions. The cap applies before the stabilization window, and never goes
                   below minReplicas or a scheduled minimum.
                 type: object
+                required:
+                - query
                 properties:
                   query:
                     description: |-
@@ -2316,11 +2318,11 @@ spec:
                     type: string
                     maxLength: 4096
                     minLength: 1
-                required:
-                - query
               queue:
                 description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
                 type: object
+                required:
+                - waiting
                 properties:
                   activationValue:
                     description: >-
@@ -2409,8 +2411,6 @@ spec:
                     - Hold
                     - Zero
                     - Ignore
-                required:
-                - waiting
                 x-kubernetes-validations:
                 - rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
                   message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"

@@ -160,14 +160,21 @@ fn set_fields<Part: JsonSchema>(object: &mut Value) {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
     });
+    let declared = settings
+        .clone()
+        .into_generator()
+        .into_root_schema_for::<Part>()
+        .to_value();
     let settings = settings
         .with_transform(AddNullable::default())
         .with_transform(StructuralSchemaRewriter)
         .with_transform(OptionalEnum)
         .with_transform(OptionalIntOrString);
-    let schema = settings.into_generator().into_root_schema_for::<Part>().to_value();
-    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-        object["properties"][name] = field.clone();
+    let structural = settings.into_generator().into_root_schema_for::<Part>().to_value();
+    // kube sorts the fields, and gives an optional enum the description of its type.
+    for (name, field) in declared["properties"].as_object().into_iter().flatten() {
+        object["properties"][name] = structural["properties"][name].clone();
+        object["properties"][name]["description"] = field["description"].clone();
     }
 }
 

@@ -7,7 +7,7 @@ use autoscaler_core::removal::{Candidate, RemovalOrder, Stage};
 
 use super::cached_pod::CachedPod;
 use super::owner::Ownership;
-use super::{Pods, PodsError, ScaleDownPods};
+use super::{Pods, PodsError, TargetPods};
 use crate::workload::scale_target::TargetView;
 
 /// The pods of a target that are not terminating.
@@ -32,7 +32,7 @@ impl Pods {
     /// Returns the pods that a scale-down of the target could remove.
     pub(crate) async fn candidates(
         &self,
-        watch: &mut ScaleDownPods,
+        watch: &mut TargetPods,
         target: &TargetView,
     ) -> Result<ScaleDownPods, PodsError> {
         let mut pods = self.counted(watch, target.replicas.unwrap_or_default()).await?;

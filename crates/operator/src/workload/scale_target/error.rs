@@ -2,7 +2,6 @@
 
 use autoscaler_core::Replicas;
 
-use super::kind::KindError;
 use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::CallError;
 use crate::api_server::rbac::MissingPermission;
@@ -76,5 +75,51 @@ impl TargetError {
             &Self::Undone { wanted, stored } => Some(Self::Undone { wanted, stored }),
             _ => None,
         }
+    }
+}
+
+/// The reason why a kind cannot be used as a scale target.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum KindError {
+    /// The API server does not serve the kind.
+    #[error("the API server serves no kind {kind} in {api_version}{}", successor(api_version))]
+    Unknown {
+        /// The `apiVersion` from `scaleTargetRef`.
+        api_version: String,
+        /// The `kind` from `scaleTargetRef`.
+        kind: String,
+    },
+    /// The kind has no scale subresource.
+    #[error("{kind} in {api_version} has no scale subresource")]
+    NoScale {
+        /// The `apiVersion` from `scaleTargetRef`.
+        api_version: String,
+        /// The `kind` from `scaleTargetRef`.
+        kind: String,
+    },
+    /// The kind is cluster-scoped.
+    #[error("{kind} in {api_version} is not namespaced, so no MetricAutoscaler can scale it")]
+    NotNamespaced {
+        /// The `apiVersion` from `scaleTargetRef`.
+        api_version: String,
+        /// The `kind` from `scaleTargetRef`.
+        kind: String,
+    },
+    /// The discovery request failed.
+    #[error("failed to discover the kind {kind}: {category}")]
+    Undiscovered {
+        /// The `kind` from `scaleTargetRef`.
+        kind: String,
+        /// The category of the API error, such as `timeout`.
+        category: &'static str,
+    },
+}
+
+/// Returns migration advice if `api_version` is in the removed `extensions` group, and otherwise an empty string.
+fn successor(api_version: &str) -> &'static str {
+    if api_version.starts_with("extensions/") {
+        ": recreate the autoscaler with apps/v1 in scaleTargetRef"
+    } else {
+        ""
     }
 }

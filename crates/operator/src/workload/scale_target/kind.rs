@@ -9,8 +9,8 @@ use kube::runtime::watcher;
 use kube::{Client, discovery};
 use tokio_util::sync::CancellationToken;
 
-use super::TargetError;
 use super::view::{Shape, TargetView};
+use super::{KindError, TargetError};
 use crate::api_server::cache::{Cache, Listing};
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::rbac::MissingPermission;
@@ -18,52 +18,6 @@ use crate::api_server::resources::dynamic;
 
 /// How long an evaluation waits for the initial list of a kind before it reports an error.
 const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The reason why a kind cannot be used as a scale target.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum KindError {
-    /// The API server does not serve the kind.
-    #[error("the API server serves no kind {kind} in {api_version}{}", successor(api_version))]
-    Unknown {
-        /// The `apiVersion` from `scaleTargetRef`.
-        api_version: String,
-        /// The `kind` from `scaleTargetRef`.
-        kind: String,
-    },
-    /// The kind has no scale subresource.
-    #[error("{kind} in {api_version} has no scale subresource")]
-    NoScale {
-        /// The `apiVersion` from `scaleTargetRef`.
-        api_version: String,
-        /// The `kind` from `scaleTargetRef`.
-        kind: String,
-    },
-    /// The kind is cluster-scoped.
-    #[error("{kind} in {api_version} is not namespaced, so no MetricAutoscaler can scale it")]
-    NotNamespaced {
-        /// The `apiVersion` from `scaleTargetRef`.
-        api_version: String,
-        /// The `kind` from `scaleTargetRef`.
-        kind: String,
-    },
-    /// The discovery request failed.
-    #[error("failed to discover the kind {kind}: {category}")]
-    Undiscovered {
-        /// The `kind` from `scaleTargetRef`.
-        kind: String,
-        /// The category of the API error, such as `timeout`.
-        category: &'static str,
-    },
-}
-
-/// Returns migration advice if `api_version` is in the removed `extensions` group, and otherwise an empty string.
-fn successor(api_version: &str) -> &'static str {
-    if api_version.starts_with("extensions/") {
-        ": recreate the autoscaler with apps/v1 in scaleTargetRef"
-    } else {
-        ""
-    }
-}
 
 /// A discovered kind of scale target, with the cache of its objects.
 #[derive(Debug)]
