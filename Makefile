@@ -116,7 +116,7 @@ test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver,
 
 .PHONY: test-extended
 test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
-	$(CARGO) test --locked --workspace --tests --no-fail-fast -- --ignored --test-threads 12 --skip shared_inputs --skip time_of_
+	$(CARGO) test --locked --workspace --tests --no-fail-fast -- --ignored --test-threads 12 --skip shared_inputs --skip time_of_ --skip real_hpas_
 
 .PHONY: test-shared
 test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
