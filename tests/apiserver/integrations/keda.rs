@@ -176,7 +176,7 @@ async fn r22_keda_serves_a_cron_trigger_and_a_formula_and_a_sleeping_target_wake
 
     // KEDA reports an error while Redis is down, and no invented value.
     drop(redis);
-    env.wait_condition("office", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
+    env.wait_summary_mentions("office", &["holding at 3", "cannot be read"])
         .await;
     env.wait_summary_mentions("doubled", &["work would go unnoticed"]).await;
 }
