@@ -61,7 +61,7 @@ test: test-unit test-apiserver ## Run the unit tests, and the operator against r
 
 # `prebuilt` uses packaged servers where they are available. `newest` builds the newest Kubernetes and Prometheus from source.
 SERVERS ?= prebuilt
-test-unit test-apiserver test-shared: export TESTKIT_SERVERS = $(SERVERS)
+test-unit test-apiserver test-shared replay-time: export TESTKIT_SERVERS = $(SERVERS)
 
 ##@ The two tiers of tests
 
@@ -265,7 +265,7 @@ replay-numbers: binaries ## Compare the forecast with the HPA on the traces in .
 	PICTURE=$(abspath docs/replay.svg) $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored plugin::traces::
 
 .PHONY: replay-time
-replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes)
+replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes; SERVERS=newest)
 	$(CARGO) build --locked --release --package kubectl-mas
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(CARGO) test --locked --workspace --test apiserver -- --nocapture --ignored time_of_a_fleet_replay
 
