@@ -4,14 +4,6 @@
 //! users. Only top-level scalar fields have defaults in the schema. If a nested field had one, the API server would add
 //! it to objects that a GitOps tool applied, and the tool would report drift forever.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
 #![expect(clippy::struct_field_names, reason = "the field names are part of the API")]
 #![expect(clippy::duplicated_attributes, reason = "each printcolumn has its own type and path")]
 

@@ -3,11 +3,6 @@
 //!
 //! Unlike in an HPA, an unquoted fraction (`tolerance: 0.05`) is rejected, because a CRD schema cannot allow it.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

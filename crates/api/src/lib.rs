@@ -16,6 +16,16 @@
 //!
 //! This crate does no I/O.
 
+#![expect(
+    unreachable_pub,
+    reason = "KubeSchema copies each public struct into the body of a function"
+)]
+#![expect(
+    clippy::doc_markdown,
+    reason = "kubectl explain shows the doc comments verbatim, without Markdown"
+)]
+
+
 pub mod annotations;
 pub mod autoscaler;
 pub mod behavior;

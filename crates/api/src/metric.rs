@@ -1,10 +1,5 @@
 //! One metric of a `v1alpha1` `MetricAutoscaler`: its query and its target value.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use autoscaler_core::Seconds;
 use kube::KubeSchema;
 use schemars::JsonSchema;

@@ -4,14 +4,6 @@
 //! expressions. `autoscaler-member-client` compiles them, and the profile's status reports any errors. Every list keeps
 //! its order. The URL query parameters are a list too, because their order matters to VerneMQ.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
 #![expect(clippy::duplicated_attributes, reason = "each printcolumn has its own type and path")]
 
 pub mod act;

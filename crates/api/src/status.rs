@@ -9,15 +9,6 @@
 //! Kubernetes. The times that decisions depend on are stored in `history`, with milliseconds (R17). The operator always
 //! applies the whole status, because server-side apply deletes omitted fields (R21).
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
-
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};

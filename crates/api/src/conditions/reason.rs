@@ -3,8 +3,6 @@
 //! The constants, `docs/reference/reasons.md` and the check in [`set_condition`](super::set_condition) are all derived
 //! from this table.
 
-#![expect(clippy::doc_markdown, reason = "the text is shown to users verbatim")]
-
 use super::ConditionType::{
     self, AbleToScale, MembershipHealthy, MembershipStable, Ready, ScalingActive, ScalingLimited,
 };

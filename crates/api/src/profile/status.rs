@@ -1,10 +1,5 @@
 //! The status of a `MembershipProfile`, which reports whether the profile is valid.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use autoscaler_core::explain::whole_seconds;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};

@@ -4,10 +4,6 @@
     clippy::struct_field_names,
     reason = "duration fields end with their unit, as in the Kubernetes API"
 )]
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
 
 use kube::KubeSchema;
 use schemars::JsonSchema;

@@ -1,14 +1,5 @@
 //! One metric of a `v1beta1` `MetricAutoscaler`: a PromQL query, or any metric type of `autoscaling/v2`.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
-
 use std::collections::BTreeMap;
 
 use kube::KubeSchema;

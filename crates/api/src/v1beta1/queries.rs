@@ -1,10 +1,5 @@
 //! The fields `spec.busyPods` and `spec.maxReplicasFrom`, whose queries limit scaling but recommend no replica count.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 

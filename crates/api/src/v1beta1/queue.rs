@@ -1,10 +1,5 @@
 //! The field `spec.queue`, which sizes a pool of workers from its jobs.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use autoscaler_core::queue::QueuePart;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};

@@ -1,10 +1,5 @@
 //! The fields `spec.schedules` and `spec.forecast`.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,14 +1,5 @@
 //! The metric sources of `autoscaling/v2`, with the same fields as in an HPA.
 
-#![expect(
-    unreachable_pub,
-    reason = "KubeSchema copies each public struct into the body of a function"
-)]
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
-
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::KubeSchema;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

@@ -3,11 +3,6 @@
 //! A field's doc comment and attributes become its schema in the CRD. A field with `#[schemars(skip)]` has the schema of
 //! `v1alpha1`.
 
-#![expect(
-    clippy::doc_markdown,
-    reason = "kubectl explain shows this text verbatim, without Markdown"
-)]
-
 use kube::CustomResource;
 use kube::core::DynamicObject;
 use schemars::JsonSchema;
