@@ -25,7 +25,6 @@
     reason = "kubectl explain shows the doc comments verbatim, without Markdown"
 )]
 
-
 pub mod annotations;
 pub mod autoscaler;
 pub mod behavior;

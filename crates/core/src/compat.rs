@@ -1,5 +1,6 @@
 //! Released items that nothing in the product uses any more. They stay so that other programs still compile.
 
+#![deprecated(note = "these data checks mistake irregular data for lost data: use autoscaler_promql::checks")]
 #![expect(deprecated, reason = "the retired items refer to each other")]
 
 use std::collections::BTreeSet;
@@ -25,19 +26,11 @@ pub mod coverage {
 
 /// Returns the offsets at which to look for earlier series. That check is needed before an empty result may count as
 /// zero load (R4).
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 pub fn had_series_before_the_absence(look_back: SignedDuration) -> BTreeSet<SignedDuration> {
     SERIES_OFFSETS.into_iter().chain([look_back]).collect()
 }
 
 /// The limits and replica counts that a [`Coverage`] is checked against.
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Expected {
     /// The maximum age of the newest sample (`maxSampleAgeSeconds`).
@@ -51,10 +44,6 @@ pub struct Expected {
 }
 
 /// The probe result for one selector of a query.
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Coverage {
     /// The age of the newest sample, or `None` if there is no series.
@@ -80,10 +69,6 @@ pub struct Coverage {
 }
 
 /// A measure of how completely the samples of a selector fill its range.
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fill {
     /// The samples were not counted, because the selector has no range or the range is too long.
@@ -104,10 +89,6 @@ pub enum Fill {
 /// A reading without a value is returned unchanged. A reading with a warning stays Partial, unless it is also Stale. A
 /// value with no series behind it (`… or vector(0)`) is Missing, so it counts as zero only if `whenMissing` allows that
 /// (R4).
-#[deprecated(
-    since = "0.2.0",
-    note = "it mistakes irregular data for lost data; use autoscaler_promql::checks"
-)]
 pub fn judge(reading: Reading, coverages: &[Coverage], expected: &Expected) -> Reading {
     let (value, is_warned) = match reading {
         Reading::Fresh { value, evidence: _ } => (value, false),
@@ -203,17 +184,6 @@ impl Fill {
     ///
     /// Scrape timing alone can cost one sample. A tenth is the default tolerance, so an error of that size does not
     /// cause a scale-down by itself.
-    ///
-    /// For a series that began within the range, the table shows the lowest accepted result. It follows from the
-    /// extrapolation of `rate()` (`extrapolatedRate` in Prometheus' `promql/functions.go`):
-    ///
-    /// | samples in a full range | 3 | 4 | 5 | 10 | 20 | 60 | 300 |
-    /// |---|---|---|---|---|---|---|---|
-    /// | fewest samples accepted | 2 | 3 | 4 | 9 | 18 | 54 | 270 |
-    /// | lowest result | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
-    ///
-    /// With up to ten samples, the error lasts for one scrape interval, right after the reading was `YoungSeries`. The
-    /// stabilization window still holds the current count from that time, so only a shorter window allows a scale-down.
     fn is_short(self) -> bool {
         match self {
             Self::Samples { now, lately } => {
@@ -228,10 +198,6 @@ impl Fill {
 const FEWEST_SAMPLES: i32 = 3;
 
 /// Probe data that shows whether any series of a selector has ended.
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ends {
     /// The longest time for which any of the series has had no sample.
@@ -260,10 +226,6 @@ impl Ends {
 
 /// Returns whether some series may have just ended but still look live. The sign is that there are more series than the
 /// replica count explains.
-#[deprecated(
-    since = "0.3.0",
-    note = "nothing uses the data checks of 0.1.0: see autoscaler_promql::checks"
-)]
 pub fn may_just_have_ended(coverage: &Coverage, expected: &Expected, have_replicas_come: bool) -> bool {
     coverage.before > 0 && !have_replicas_come && coverage.now > expected.explained(coverage.before).max(1)
 }

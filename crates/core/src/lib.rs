@@ -35,9 +35,8 @@ pub mod schedule;
 mod standing;
 
 pub use backoff::Backoff;
-pub use compat::coverage;
 #[expect(deprecated, reason = "the paths are released")]
-pub use compat::{Coverage, Expected, Fill};
+pub use compat::{Coverage, Expected, Fill, coverage};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
 pub use finding::{Cause, Finding};

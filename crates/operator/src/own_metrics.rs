@@ -213,28 +213,6 @@ impl Metrics {
         let mut all = Registry::default();
         all.register_collector(Box::new(Process::new(clock.clone())));
         let registry = all.sub_registry_with_prefix(PREFIX);
-        self.register_evaluations(registry);
-        self.register_queries(registry);
-        self.register_writes(registry);
-        self.register_operations(registry);
-        registry.register(
-            "leader",
-            "1 if this replica is the leader, otherwise 0",
-            self.leader.clone(),
-        );
-        registry.register(
-            "build",
-            "Version and commit of the operator",
-            Info::new([
-                ("version", env!("CARGO_PKG_VERSION")),
-                ("commit", option_env!("METRIC_AUTOSCALER_COMMIT").unwrap_or("unknown")),
-            ]),
-        );
-        registry.register_collector(Box::new(Live::new(self.objects.clone(), clock.clone())));
-        all
-    }
-
-    fn register_evaluations(&self, registry: &mut Registry) {
         registry.register(
             "evaluations",
             "Evaluations of autoscalers, by outcome",
@@ -257,28 +235,6 @@ impl Metrics {
             "Decisions, by the direction of the change and the last limit that applied",
             self.decisions.clone(),
         );
-    }
-
-    fn register_operations(&self, registry: &mut Registry) {
-        registry.register(
-            "operations",
-            "Finished membership operations, by operation, outcome and cause",
-            self.operations.clone(),
-        );
-        registry.register(
-            "operation_stalls",
-            "Number of times that a membership operation stalled in a phase that cannot be aborted",
-            self.operation_stalls.clone(),
-        );
-        registry.register_with_unit(
-            "operation_proof_to_patch",
-            "Time from the start of the membership check that proved a leave until the replicas were lowered",
-            Unit::Seconds,
-            self.proof_to_patch.clone(),
-        );
-    }
-
-    fn register_queries(&self, registry: &mut Registry) {
         registry.register(
             "queries",
             "Finished requests to Prometheus, by kind and outcome",
@@ -300,9 +256,6 @@ impl Metrics {
             "1 if the sources file is invalid and its last good version is in use, otherwise 0",
             self.sources_outdated.clone(),
         );
-    }
-
-    fn register_writes(&self, registry: &mut Registry) {
         registry.register(
             "scale_writes",
             "Attempts to change the replicas of a target, by outcome",
@@ -345,6 +298,37 @@ impl Metrics {
             Unit::Seconds,
             self.api_queue_wait.clone(),
         );
+        registry.register(
+            "operations",
+            "Finished membership operations, by operation, outcome and cause",
+            self.operations.clone(),
+        );
+        registry.register(
+            "operation_stalls",
+            "Number of times that a membership operation stalled in a phase that cannot be aborted",
+            self.operation_stalls.clone(),
+        );
+        registry.register_with_unit(
+            "operation_proof_to_patch",
+            "Time from the start of the membership check that proved a leave until the replicas were lowered",
+            Unit::Seconds,
+            self.proof_to_patch.clone(),
+        );
+        registry.register(
+            "leader",
+            "1 if this replica is the leader, otherwise 0",
+            self.leader.clone(),
+        );
+        registry.register(
+            "build",
+            "Version and commit of the operator",
+            Info::new([
+                ("version", env!("CARGO_PKG_VERSION")),
+                ("commit", option_env!("METRIC_AUTOSCALER_COMMIT").unwrap_or("unknown")),
+            ]),
+        );
+        registry.register_collector(Box::new(Live::new(self.objects.clone(), clock.clone())));
+        all
     }
 }
 
