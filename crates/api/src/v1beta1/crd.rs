@@ -14,6 +14,9 @@ use super::obsolete::{self, ONLY_OF_AN_HPA};
 use super::{Spec, Status, VERSION};
 use crate::parse::unseen_status;
 
+/// The fields of `v1alpha1` whose schema differs in `v1beta1`.
+const CHANGED: [&str; 2] = ["minReplicas", "metrics"];
+
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
 const RULES: [(&str, &str, &str); 9] = [
     (
@@ -154,7 +157,7 @@ fn require_amounts(item: &mut Value) {
     value["pattern"] = json!(format!("^0$|{}", value["pattern"].as_str().unwrap_or_default()));
 }
 
-/// Sets the fields that a type declares in the schema of an object. Uses the settings that kube uses for a whole resource.
+/// Sets a type's new and changed fields in the schema of an object. Uses the settings that kube uses for a resource.
 fn set_fields<Part: JsonSchema>(object: &mut Value) {
     let settings = SchemaSettings::openapi3().with(|settings| {
         settings.inline_subschemas = true;
@@ -173,6 +176,9 @@ fn set_fields<Part: JsonSchema>(object: &mut Value) {
     let structural = settings.into_generator().into_root_schema_for::<Part>().to_value();
     // kube sorts the fields, and gives an optional enum the description of its type.
     for (name, field) in declared["properties"].as_object().into_iter().flatten() {
+        if object["properties"].get(name).is_some() && !CHANGED.contains(&name.as_str()) {
+            continue;
+        }
         object["properties"][name] = structural["properties"][name].clone();
         object["properties"][name]["description"] = field["description"].clone();
     }

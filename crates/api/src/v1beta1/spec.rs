@@ -1,7 +1,6 @@
 //! The complete spec of `v1beta1`, which later releases extend with new fields, and its typed resource.
 //!
-//! A field's doc comment and attributes become its schema in the CRD. A field with `#[schemars(skip)]` has the schema of
-//! `v1alpha1`.
+//! A field's doc comment and attributes become its schema in the CRD. Fields that `v1alpha1` has keep its schema.
 
 use kube::CustomResource;
 use kube::core::DynamicObject;
@@ -38,7 +37,6 @@ use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetR
 #[non_exhaustive]
 pub struct Spec {
     /// The workload to scale.
-    #[schemars(skip)]
     pub scale_target_ref: ScaleTargetRef,
     /// The minimum number of replicas. Default 1.
     ///
@@ -55,15 +53,12 @@ pub struct Spec {
     #[schemars(range(min = 0, max = i32::MAX))]
     pub min_replicas: i32,
     /// The maximum number of replicas.
-    #[schemars(skip)]
     pub max_replicas: i32,
     /// Seconds from one evaluation to the next.
     #[serde(default = "fifteen")]
-    #[schemars(skip)]
     pub interval_seconds: i32,
     /// What the operator does with its decisions.
     #[serde(default)]
-    #[schemars(skip)]
     pub mode: Mode,
     /// The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation
     /// wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change
@@ -83,19 +78,15 @@ pub struct Spec {
     pub metrics: Vec<Metric>,
     /// Limits on how fast the replica count may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub behavior: Option<Behavior>,
     /// How long to wait after each change of the replica count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub cooldown: Option<Cooldown>,
     /// A minimum replica count that applies when no metric has been readable for some time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub fallback: Option<Fallback>,
     /// Settings for scaling a clustered application by one member at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub membership: Option<Membership>,
     /// The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast uses it to compare the same time
     /// of day across daylight saving changes, and defaults to UTC.

@@ -12,7 +12,6 @@ use crate::{MetricAutoscalerStatus, Mode};
 pub struct Status {
     /// The fields of release 0.2.0. In JSON, they are at the top level of the status.
     #[serde(flatten)]
-    #[schemars(skip)]
     pub base: MetricAutoscalerStatus,
     /// The mode in which the operator runs this autoscaler: spec.mode, unless the annotation
     /// metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.
