@@ -37,7 +37,7 @@ use crate::decision::{Asked, Trail};
 use crate::history::{LastReplica, Sleep};
 use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing};
 
-/// Decides how many replicas the target should have now.
+/// Decides how many replicas the target should have now, from its metrics alone: [`decide_with`] without details.
 ///
 /// `history` is the stored history, and the decision contains the history to store next. After scaling the target, the
 /// caller must record the change with [`History::record_change`].

@@ -1,7 +1,7 @@
 //! Decides how many replicas a workload should have, and explains why.
 //!
-//! The entry point is [`decide()`]: `(policy, observation, history, now) -> Decision`. This crate reads no clock, does
-//! no I/O and uses no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
+//! The entry point is [`Inputs::decide`], which calls [`decide_with`]. This crate reads no clock, does no I/O and uses
+//! no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
 //! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`], [`cap`] and [`queue`]
 //! compute further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down
 //! removes.

@@ -93,8 +93,10 @@ impl ReplicasBefore {
 pub fn without_ended(reading: Reading, living: Quantity, earlier: Option<Quantity>) -> Reading {
     match reading {
         Reading::Fresh { value, .. } => {
-            let earlier = earlier.filter(|_| living <= value);
-            let living = earlier.into_iter().fold(living, Quantity::min);
+            let living = match earlier {
+                Some(earlier) if living <= value => living.min(earlier),
+                _ => living,
+            };
             let evidence = if living == value {
                 Evidence::Probed
             } else {
@@ -130,6 +132,12 @@ mod tests {
             minutes(&[30, 40, 80, 160, 360])
         );
         assert_eq!(had_series(SignedDuration::from_hours(24)), minutes(&[1_440]));
+    }
+
+    #[test]
+    fn r2_probe_looks_for_a_scrape_outage_in_the_first_tenth_of_the_range() {
+        assert_eq!(down_as_it_began(MINUTE * 20), [MINUTE * 20, MINUTE * 18]);
+        assert_eq!(had_series_before_the_range(MINUTE * 20), minutes(&[40, 80, 160, 360]));
     }
 
     #[test]

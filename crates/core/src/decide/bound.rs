@@ -2,7 +2,7 @@
 //!
 //! The recommendation is bounded before other limits apply, so no limit is reported for an impossible count. A current
 //! count outside the bounds is corrected at once. That does not depend on metrics, so no lock or outage stops it (R12).
-//! Only a scheduled maximum is different: it waits for the scaling policies, rollouts and busy pods (R32).
+//! Only a scheduled maximum is different: it waits for the scaling policies, rollouts, clock skew and busy pods (R32).
 
 use super::Pipeline;
 use crate::decision::{LimitCause, Rescale};
