@@ -74,58 +74,34 @@ impl MetricAutoscalerSpec {
 
 impl From<crate::MetricAutoscalerSpec> for MetricAutoscalerSpec {
     fn from(older: crate::MetricAutoscalerSpec) -> Self {
-        let crate::MetricAutoscalerSpec {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-        } = older;
         Self {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics: metrics.into_iter().map(Metric::from).collect(),
-            behavior,
-            cooldown,
-            fallback,
-            membership,
+            scale_target_ref: older.scale_target_ref,
+            min_replicas: older.min_replicas,
+            max_replicas: older.max_replicas,
+            interval_seconds: older.interval_seconds,
+            mode: older.mode,
+            metrics: older.metrics.into_iter().map(Metric::from).collect(),
+            behavior: older.behavior,
+            cooldown: older.cooldown,
+            fallback: older.fallback,
+            membership: older.membership,
         }
     }
 }
 
 impl From<MetricAutoscalerSpec> for Spec {
     fn from(older: MetricAutoscalerSpec) -> Self {
-        let MetricAutoscalerSpec {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
-        } = older;
         Self {
-            scale_target_ref,
-            min_replicas,
-            max_replicas,
-            interval_seconds,
-            mode,
-            metrics,
-            behavior,
-            cooldown,
-            fallback,
-            membership,
+            scale_target_ref: older.scale_target_ref,
+            min_replicas: older.min_replicas,
+            max_replicas: older.max_replicas,
+            interval_seconds: older.interval_seconds,
+            mode: older.mode,
+            metrics: older.metrics,
+            behavior: older.behavior,
+            cooldown: older.cooldown,
+            fallback: older.fallback,
+            membership: older.membership,
             time_zone: None,
             schedules: Vec::new(),
             forecast: None,
@@ -139,39 +115,27 @@ impl From<MetricAutoscalerSpec> for Spec {
 }
 
 /// Parses one object of either version. [`Spec::parse`] also reads the fields that are newer than release 0.1.0.
-#[deprecated(
-    since = "0.3.0",
-    note = "it ignores the newer spec fields: use `v1beta1::Spec::parse`"
-)]
+#[deprecated(since = "0.3.0", note = "it ignores newer fields: use `Spec::parse`")]
 pub fn parse(object: &DynamicObject) -> Parsed<MetricAutoscalerSpec> {
     parse_spec(object)
 }
 
 /// Converts a spec to a policy. `look_back` returns the lookback of the named metric's query; the caller supplies it
 /// because this crate has no PromQL parser.
-#[deprecated(
-    since = "0.3.0",
-    note = "it ignores the newer spec fields: use `v1beta1::Spec::policy`"
-)]
+#[deprecated(since = "0.3.0", note = "it ignores newer fields: use `Spec::policy`")]
 pub fn policy(spec: &MetricAutoscalerSpec, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
     Spec::from(spec.clone()).policy(look_back)
 }
 
 /// Parses one object of `v1alpha1`.
-#[deprecated(
-    since = "0.3.0",
-    note = "it ignores the newer spec fields: use `v1beta1::Spec::parse`"
-)]
+#[deprecated(since = "0.3.0", note = "it ignores newer fields: use `Spec::parse`")]
 pub fn v1alpha1_parse(object: &DynamicObject) -> Parsed {
     parse_as(object, &["prometheus"])
 }
 
 /// Converts a `v1alpha1` spec to a policy. `look_back` returns the lookback of a metric's query; the caller supplies it
 /// because this crate has no PromQL parser.
-#[deprecated(
-    since = "0.3.0",
-    note = "it ignores the newer spec fields: use `v1beta1::Spec::policy`"
-)]
+#[deprecated(since = "0.3.0", note = "it ignores newer fields: use `Spec::policy`")]
 pub fn v1alpha1_policy(
     spec: &crate::MetricAutoscalerSpec,
     look_back: impl Fn(&crate::Metric) -> Seconds,

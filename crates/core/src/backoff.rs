@@ -16,19 +16,16 @@ impl Backoff {
         Self { first, longest }
     }
 
-    /// Returns the delay after this many consecutive failures, counted from 1.
+    /// Returns the delay after this many consecutive failures, counted from 1. It never exceeds the longest delay.
     pub fn delay(self, failures: u32) -> Duration {
         let factor = 2_u32.saturating_pow(failures.saturating_sub(1));
         self.first.saturating_mul(factor).min(self.longest)
     }
 
-    /// Returns the delay that follows the previous one. That may have come from a backoff with other limits.
+    /// Returns the delay that follows the previous one, which may come from another backoff. It is at least the first.
     pub fn after(self, previous: Option<Duration>) -> Duration {
-        previous
-            .unwrap_or_default()
-            .saturating_mul(2)
-            .min(self.longest)
-            .max(self.first)
+        let doubled = previous.unwrap_or_default().saturating_mul(2);
+        doubled.min(self.longest).max(self.first)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Released items that nothing in the product uses any more. They stay so that other programs still compile.
 
 #![deprecated(note = "these data checks mistake irregular data for lost data: use autoscaler_promql::checks")]
-#![expect(deprecated, reason = "the retired items refer to each other")]
 
 use std::collections::BTreeSet;
 
@@ -228,44 +227,4 @@ impl Ends {
 /// replica count explains.
 pub fn may_just_have_ended(coverage: &Coverage, expected: &Expected, have_replicas_come: bool) -> bool {
     coverage.before > 0 && !have_replicas_come && coverage.now > expected.explained(coverage.before).max(1)
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::coverage::{Coverage, Expected, Fill, ReplicasBefore, judge};
-    use crate::{Evidence, PartialCause, Quantity, Reading, Replicas};
-
-    #[test]
-    fn released_data_check_still_finds_lost_series() {
-        let expected = Expected {
-            max_sample_age: jiff::SignedDuration::from_mins(1),
-            replicas: Replicas::new(4),
-            replicas_before: ReplicasBefore::of(Replicas::new(4)),
-            ready: None,
-        };
-        let value = Quantity::from_units(120);
-        let fresh = Reading::Fresh {
-            value,
-            evidence: Evidence::Probed,
-        };
-        let judged = |now| {
-            let coverage = Coverage {
-                age: None,
-                now,
-                before: 4,
-                old: 4,
-                back: 0,
-                down: 0,
-                own_pods: 0,
-                over: None,
-                fill: Fill::NotAsked,
-            };
-            judge(fresh.clone(), &[coverage], &expected)
-        };
-        let cause = PartialCause::FewerSeries { now: 2, before: 4 };
-        assert_eq!(
-            [judged(4), judged(2)],
-            [fresh.clone(), Reading::Partial { value, cause }]
-        );
-    }
 }

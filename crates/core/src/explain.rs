@@ -60,7 +60,7 @@ pub fn summary(decision: &Decision) -> String {
     for step in others.filter(|step| blocker == Some(&step.metric) || estimates().any(|it| it.is_about(&step.metric))) {
         put(&mut text, format_args!("; {}", metric_of(decision, step)));
     }
-    if let Some(limit) = limit.filter(|_| blocker.is_none()) {
+    if let (Some(limit), None) = (limit, blocker) {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
     for clause in busy_pods::clauses(decision) {
@@ -138,15 +138,8 @@ fn is_named_by_reason(decision: &Decision, limit: &Limit) -> bool {
     let winner = decision.winner().map(|winner| winner.metric.as_str());
     match &limit.cause {
         LimitCause::MetricNotFresh { metric, .. } => winner == Some(metric),
-        LimitCause::Window { .. }
-        | LimitCause::Rate { .. }
-        | LimitCause::Disabled { .. }
-        | LimitCause::Cooldown { .. }
-        | LimitCause::Rollout(_)
-        | LimitCause::ClockSkew { .. }
-        | LimitCause::DataGap { .. }
-        | LimitCause::AwaitsSamples { .. } => false,
         LimitCause::Min | LimitCause::Max => decision.trail.corrected.is_some(),
+        _ => false,
     }
 }
 
@@ -238,7 +231,8 @@ pub fn foreign_change(Rescale { from, to }: Rescale, at: Timestamp, by: Option<&
 
 /// Describes a completed change, such as "scaled up from 3 to 6 at 2026-11-22T12:00:00Z".
 pub fn rescaled(decision: &Decision, stored: Replicas) -> String {
-    let (from, at) = (decision.current, time(decision.at));
+    let from = decision.current;
+    let at = time(decision.at);
     let direction = Direction::between(from, stored).map_or("", Direction::as_str);
     format!(
         "scaled {direction} from {from} to {stored} at {at}{}",

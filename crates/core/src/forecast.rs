@@ -168,7 +168,8 @@ impl Horizon {
 impl Forecaster {
     /// Learns from a metric's history. Values after `now` are ignored.
     pub fn learn(horizon: &Horizon, history: &Minutes, now: Timestamp) -> Self {
-        let (now, lead) = (minute_of(now), horizon.lead);
+        let now = minute_of(now);
+        let lead = horizon.lead;
         let first = now - ERROR_MINUTES - lead;
         let (rises, days): (Vec<_>, Vec<_>) = (first..=now + LIFETIME_MINUTES)
             .map(|minute| horizon.rise(history, minute, now))

@@ -364,11 +364,7 @@ impl Reading {
     pub const fn value(&self) -> Option<Quantity> {
         match self {
             Self::Fresh { value, .. } | Self::Partial { value, .. } => Some(*value),
-            Self::Stale { .. }
-            | Self::Missing { .. }
-            | Self::NotANumber { .. }
-            | Self::TooMany { .. }
-            | Self::Failed(_) => None,
+            _ => None,
         }
     }
 }

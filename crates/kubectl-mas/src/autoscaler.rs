@@ -118,7 +118,7 @@ impl Autoscaler {
             let query = planned
                 .iter()
                 .chain(&parts)
-                .find_map(|(own, _, query)| query.as_ref().filter(|_| own == name));
+                .find_map(|(own, _, query)| if own == name { query.as_ref() } else { None });
             query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
         };
         let policy = spec.policy(look_back)?;

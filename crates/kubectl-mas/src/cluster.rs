@@ -129,7 +129,8 @@ impl Cluster {
         labels: Option<&str>,
         keep: impl Fn(&DynamicObject) -> T,
     ) -> Result<Option<Vec<T>>> {
-        let (api, mut kept) = (self.api(kind, all_namespaces).await?, Vec::new());
+        let api = self.api(kind, all_namespaces).await?;
+        let mut kept = Vec::new();
         let mut parameters = ListParams::default().limit(PAGE);
         parameters.label_selector = labels.map(str::to_owned);
         while let Some(page) = self.send(api.list(&parameters)).await? {
@@ -212,7 +213,8 @@ impl Cluster {
 
     /// Awaits an API request with a timeout. Returns `None` if the kind is not installed.
     pub(crate) async fn send<T>(&self, request: impl Future<Output = kube::Result<T>>) -> Result<Option<T>> {
-        let (server, limit) = (&self.connection().await?.server, self.flags.request_timeout);
+        let server = &self.connection().await?.server;
+        let limit = self.flags.request_timeout;
         let Ok(result) = timeout(limit, request).await else {
             bail!("the API server {server} did not respond within {limit:?} (--request-timeout)");
         };

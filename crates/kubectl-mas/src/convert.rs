@@ -44,10 +44,10 @@ pub(crate) async fn run(
     );
     let mut converter = Converter {
         filter: selection.filter()?,
-        namespace: cluster.given_namespace().filter(|_| selection.has_files()),
         ..Converter::default()
     };
     if selection.has_files() {
+        converter.namespace = cluster.given_namespace();
         let texts = selection.texts(&mut out.warnings)?;
         for (file, text) in &texts {
             if texts.len() > 1 {

@@ -56,7 +56,8 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
-    let (selection, server) = (&arguments.selection, arguments.prometheus.open(cluster).await?);
+    let selection = &arguments.selection;
+    let server = arguments.prometheus.open(cluster).await?;
     let filter = selection.filter()?;
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
     let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
@@ -258,7 +259,10 @@ fn silenced_by(manifest: &Manifest) -> impl Iterator<Item = &str> {
 /// Returns a warning for each `DatadogMetric` that a `MetricAutoscaler` uses and that Datadog might stop refreshing.
 /// This does not fail the lint, because the `DatadogMetric` is often defined in a file that was not checked.
 fn datadog_warnings(autoscaler: &Autoscaler, manifests: &[Manifest]) -> Vec<String> {
-    let metrics = autoscaler.spec.metrics.iter().filter(|_| autoscaler.kind == KIND);
+    if autoscaler.kind != KIND {
+        return Vec::new();
+    }
+    let metrics = autoscaler.spec.metrics.iter();
     metrics
         .filter_map(|metric| DatadogMetric::named_by(&metric.external.as_ref()?.metric.name))
         .filter(|datadog| !datadog.is_always_active(manifests))

@@ -14,7 +14,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use self::service::Service;
 use crate::cluster::Cluster;
-use crate::promql::split_url;
+use crate::text::split_url;
 
 /// The size limit of a response.
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
@@ -86,7 +86,8 @@ impl Flags {
         let Some(address) = self.prometheus.as_deref().map(str::trim).filter(|it| !it.is_empty()) else {
             return Ok(None);
         };
-        let (config, service) = (self.config(address), Service::parse(address)?);
+        let config = self.config(address);
+        let service = Service::parse(address)?;
         let archive = match &service {
             Some(service) => service.open(config, cluster).await?,
             None => Archive::new(config)?,
@@ -204,7 +205,8 @@ pub(crate) async fn scrape_interval(
         median.ok()
     };
     for range in ["3m", "1h"] {
-        let (text, when) = (format!("{selector}[{range}]"), When::At(at));
+        let text = format!("{selector}[{range}]");
+        let when = When::At(at);
         let Matrix { series, .. } = archive.ask(&text, namespace, when).await?;
         if let Some(interval) = series.iter().filter_map(median).max() {
             return Ok(Some(interval));

@@ -1,4 +1,4 @@
-//! Builds and takes apart the texts that go to a Prometheus, without connecting to one.
+//! Builds PromQL queries.
 
 use std::collections::BTreeMap;
 
@@ -23,16 +23,4 @@ pub(crate) fn picked(query: &str, labels: Option<&BTreeMap<String, String>>) -> 
     let names = labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ");
     let one = labels.iter().fold("vector(1)".to_owned(), with);
     format!("{} and on ({names}) {one}", bracketed(query))
-}
-
-/// Returns the host with its port, and the path of a URL. The path can select a tenant. Credentials are left out.
-pub(crate) fn split_url(url: &str) -> (&str, &str) {
-    let rest = url.trim().split_once("://").map_or(url.trim(), |(_, rest)| rest);
-    let rest = rest
-        .rsplit('@')
-        .next()
-        .and_then(|rest| rest.split(['?', '#']).next())
-        .unwrap_or_default();
-    rest.split_once('/')
-        .map_or((rest, ""), |(host, path)| (host, path.trim_matches('/')))
 }

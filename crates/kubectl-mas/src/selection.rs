@@ -107,7 +107,8 @@ impl Selection {
             let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
             return cluster.manifests(self.all_namespaces, &kinds, warnings).await;
         }
-        let (namespace, mut manifests) = (cluster.namespace().await?, Vec::new());
+        let namespace = cluster.namespace().await?;
+        let mut manifests = Vec::new();
         for (file, text) in self.texts(warnings)? {
             manifests.extend(manifest::parse(&file, &text, &namespace, broken));
         }

@@ -78,6 +78,18 @@ pub(crate) fn yaml(value: &serde_json::Value) -> String {
     serde_saphyr::to_string_with_options(value, options).expect("JSON can be written as YAML")
 }
 
+/// Returns the host with its port, and the path of a URL. The path can select a tenant. Credentials are left out.
+pub(crate) fn split_url(url: &str) -> (&str, &str) {
+    let rest = url.trim().split_once("://").map_or(url.trim(), |(_, rest)| rest);
+    let rest = rest
+        .rsplit('@')
+        .next()
+        .and_then(|rest| rest.split(['?', '#']).next())
+        .unwrap_or_default();
+    rest.split_once('/')
+        .map_or((rest, ""), |(host, path)| (host, path.trim_matches('/')))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

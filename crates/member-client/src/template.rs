@@ -3,7 +3,7 @@
 //! Values are escaped for their context, so that they cannot break out of a path segment, a query parameter, or a JSON
 //! or PromQL string. The caller defines the variables.
 
-use std::fmt::Write as _;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// The maximum length of a rendered template, in bytes.
 const MAX_RENDERED: usize = 8 << 10;
@@ -89,7 +89,7 @@ impl Escaping {
     fn write(self, text: &mut String, value: &str) {
         match self {
             Self::Plain => text.push_str(value),
-            Self::Url => percent_encode(text, value),
+            Self::Url => text.push_str(&encoded(value)),
             Self::Json => {
                 let quoted = serde_json::Value::from(value).to_string();
                 text.push_str(&quoted[1..quoted.len() - 1]);
@@ -99,23 +99,12 @@ impl Escaping {
     }
 }
 
-/// Appends `value`, percent-encoded as in RFC 3986. Keeps `@` and `:`, which are valid in paths and queries and occur
+/// Returns `value`, percent-encoded as in RFC 3986. Keeps `@` and `:`, which are valid in paths and queries and occur
 /// in Erlang node names.
-fn percent_encode(text: &mut String, value: &str) {
-    for byte in value.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~@:".contains(&byte) {
-            text.push(char::from(byte));
-        } else {
-            write!(text, "%{byte:02X}").expect("writing to a String cannot fail");
-        }
-    }
-}
-
-/// Returns `value`, percent-encoded.
 pub(crate) fn encoded(value: &str) -> String {
-    let mut text = String::new();
-    percent_encode(&mut text, value);
-    text
+    const RESERVED: AsciiSet = NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    const ENCODED: &AsciiSet = &RESERVED.remove(b'@').remove(b':');
+    utf8_percent_encode(value, ENCODED).to_string()
 }
 
 #[cfg(test)]

@@ -124,11 +124,8 @@ impl MetricForecast {
             (None, Some(forecaster)) if forecaster.has_history() => REFRESH.unsigned_abs(),
             (None, _) => REFRESH_IF_SHORT.unsigned_abs(),
         };
-        if self.fetch.is_none()
-            && self
-                .fetched
-                .is_none_or(|at| now.duration_since(at).unsigned_abs() >= wait)
-        {
+        let is_due = |at| now.duration_since(at).unsigned_abs() >= wait;
+        if self.fetch.is_none() && self.fetched.is_none_or(is_due) {
             self.fetch = Some(start_fetch(request, now));
         }
     }
@@ -156,9 +153,8 @@ impl MetricForecast {
         match result.unwrap_or(Err(Failure::of(FailureClass::Internal))) {
             Ok(forecaster) => (self.forecaster, self.failure) = (Some(forecaster), None),
             Err(failure) => {
-                let delay = self
-                    .backoff(failure.class)
-                    .after(self.failure.as_ref().map(|(_, delay)| *delay));
+                let previous = self.failure.as_ref().map(|(_, delay)| *delay);
+                let delay = self.backoff(failure.class).after(previous);
                 self.failure = Some((failure, delay));
             }
         }

@@ -115,8 +115,7 @@ fn why(acted: &Acted, to: Replicas) -> String {
 
 /// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
-    let namespace = &autoscaler.snapshot.namespace;
-    let name = &autoscaler.snapshot.name;
+    let Snapshot { namespace, name, .. } = &*autoscaler.snapshot;
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         let why = format!("{why} (the API server had not responded to the write)");
         log_scaled(&autoscaler.snapshot, *from, *to, &why);
@@ -133,8 +132,7 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
 }
 
 fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[ConditionChange]) {
-    let namespace = &snapshot.namespace;
-    let name = &snapshot.name;
+    let Snapshot { namespace, name, .. } = snapshot;
     for event in membership.report().into_iter().flat_map(|report| &report.events) {
         tracing::info!(%namespace, %name, what = event.note(), "members");
     }

@@ -152,9 +152,9 @@ async fn patch(
     stored: &StoredStatus,
     next: Value,
 ) -> Result<String, CallError> {
-    let namespace = &snapshot.namespace;
-    let name = &snapshot.name;
-    let uid = &snapshot.uid;
+    let Snapshot {
+        namespace, name, uid, ..
+    } = snapshot;
     let version = snapshot.version;
     let body = json!({
         "apiVersion": format!("{GROUP}/{version}"),

@@ -211,9 +211,10 @@ impl Probe<'_> {
             // largest count.
             let counted = format!("\"{SAMPLES}\", {}", samples(range, NOW));
             rows.push(row("in_range", &self.by("count_values", &[], &counted)));
-            let earlier = [("just_before", range), ("well_before", range + LOOKBACK_DELTA)];
-            for (name, ago) in earlier.into_iter().filter(|_| is_fill_looked_at(range)) {
-                rows.push(row(name, &self.by("max", &[], &samples(range, ago))));
+            if is_fill_looked_at(range) {
+                for (name, ago) in [("just_before", range), ("well_before", range + LOOKBACK_DELTA)] {
+                    rows.push(row(name, &self.by("max", &[], &samples(range, ago))));
+                }
             }
         }
         rows.join(" or ")
@@ -248,7 +249,8 @@ impl Probe<'_> {
 
     /// Returns the probe of the age of the newest sample in the range.
     pub(crate) fn newest_in_range_text(&self) -> Option<String> {
-        let (times, range) = (self.leaf.function_of("timestamp", NOW), self.leaf.range?.as_secs());
+        let times = self.leaf.function_of("timestamp", NOW);
+        let range = self.leaf.range?.as_secs();
         let newest = self.by("max", &[], &format!("max_over_time(({times})[{range}s:1m])"));
         Some(row(
             "newest",
@@ -268,7 +270,8 @@ impl Probe<'_> {
 
     /// Returns the probe of the target's pods that had an `up` series within `span`.
     pub(crate) fn known_scrapes_text(&self, span: SignedDuration) -> Option<String> {
-        let (seconds, offset) = (span.as_secs(), offset_text(self.leaf.offset));
+        let seconds = span.as_secs();
+        let offset = offset_text(self.leaf.offset);
         let known = self.by_scraped_pod(|up| format!("last_over_time({up}[{seconds}s]{offset})"))?;
         Some(row("known", &known))
     }

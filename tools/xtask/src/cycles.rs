@@ -1,7 +1,8 @@
 //! Finds source files of one crate that import each other, directly or through other files.
 //!
 //! An import counts for the file that defines the item, even if it goes through a re-export. A file may use the items of
-//! its own parent modules, because a module and its parts belong together. Test code may import anything.
+//! its own parent modules, because a module and its parts belong together. Test code may import anything. Paths
+//! inside macro calls are not read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -37,7 +38,7 @@ pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
         for file in sources::files(&folder)? {
             let path = file.strip_prefix(&folder)?.to_string_lossy();
             if let Some(module) = path.strip_suffix(".rs")
-                && !module.contains("tests")
+                && !module.split('/').any(|part| part == "tests")
                 && !module.ends_with("fixtures")
             {
                 let source = sources::read(&file)?;
@@ -126,10 +127,10 @@ impl Paths {
         let (name, path) = match tree {
             UseTree::Path(path) => return self.add_tree(&with(&path.ident), &path.tree, is_export),
             UseTree::Group(group) => {
-                return group
-                    .items
-                    .iter()
-                    .for_each(|item| self.add_tree(prefix, item, is_export));
+                for item in &group.items {
+                    self.add_tree(prefix, item, is_export);
+                }
+                return;
             }
             UseTree::Glob(_) => return self.used.push(prefix.to_vec()),
             UseTree::Name(name) if name.ident == "self" => (prefix[prefix.len() - 1].clone(), prefix.to_vec()),

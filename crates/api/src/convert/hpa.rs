@@ -50,10 +50,10 @@ pub(super) fn target(path: &str, name: &str, source: HpaSource<'_>) -> Result<Ta
             // An exported HPA can have both `value: "0"` and `averageValue`. The `type` field then says which one
             // applies.
             let has_both = of.target.value.is_some() && of.target.average_value.is_some();
-            let kinds: &[TargetKind] = match of.target.r#type.filter(|_| has_both) {
-                Some(TargetType::AverageValue) => &[AverageValue],
-                Some(TargetType::Value) => &[Value],
-                Some(TargetType::Utilization) | None => &[Value, AverageValue],
+            let kinds: &[TargetKind] = match of.target.r#type {
+                Some(TargetType::AverageValue) if has_both => &[AverageValue],
+                Some(TargetType::Value) if has_both => &[Value],
+                _ => &[Value, AverageValue],
             };
             ("object", Some(&of.metric), &of.target, kinds)
         }

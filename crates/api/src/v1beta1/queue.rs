@@ -122,6 +122,7 @@ impl Queue {
             look_back_seconds: None,
             per_pod: None,
         };
+        let is_waiting = part == QueuePart::Waiting;
         Metric {
             prometheus: Some(PrometheusMetric {
                 query,
@@ -132,7 +133,7 @@ impl Queue {
                 value: None,
                 average_value: Some(IntOrQuantity::Int(self.jobs_per_replica.unwrap_or(1).into())),
             }),
-            when_missing: self.when_missing.filter(|_| part == QueuePart::Waiting),
+            when_missing: if is_waiting { self.when_missing } else { None },
             data_checks: self.data_checks,
             ..Metric::default()
         }

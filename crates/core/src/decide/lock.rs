@@ -23,14 +23,14 @@ impl Pipeline<'_> {
     }
 
     fn apply_lock(&mut self, wanted: Replicas, lock: Option<(LimitCause, Option<Timestamp>)>) -> Replicas {
-        match lock.filter(|_| self.direction_to(wanted) == Some(Direction::Down)) {
-            Some((cause, until)) => self.limited(Limit {
+        match lock {
+            Some((cause, until)) if self.direction_to(wanted) == Some(Direction::Down) => self.limited(Limit {
                 wanted,
                 allowed: self.base,
                 cause,
                 until,
             }),
-            None => wanted,
+            _ => wanted,
         }
     }
 

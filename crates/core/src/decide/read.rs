@@ -202,7 +202,11 @@ impl Pipeline<'_> {
                 lags_until,
             }) => EvaluatedMetric {
                 reading,
-                lags_until: lags_until.filter(|_| proposal.replicas < self.current),
+                lags_until: if proposal.replicas < self.current {
+                    lags_until
+                } else {
+                    None
+                },
                 proposal: Some(proposal),
                 pods: Some(counts),
             },
@@ -266,11 +270,7 @@ impl Pipeline<'_> {
                 Some(Gap::LocksUntil { .. }) | None => {}
             },
             Reading::Fresh { .. } => drop(self.history.gaps.remove(&metric.name)),
-            Reading::Stale { .. }
-            | Reading::NotANumber { .. }
-            | Reading::TooMany { .. }
-            | Reading::Partial { .. }
-            | Reading::Failed(_) => {}
+            _ => {}
         }
         if let Some(Gap::LocksUntil { until, .. }) = self.history.gaps.get(&metric.name)
             && *until <= self.now
@@ -295,12 +295,12 @@ impl Pipeline<'_> {
     /// blocked for one lookback.
     fn end_gap(&mut self, metric: &MetricPolicy, since: Timestamp, suspected: bool) {
         let filled = self.now.checked_add(metric.look_back.duration()).ok();
-        match filled.filter(|_| since <= self.brief_gap_cutoff()) {
-            Some(until) => {
+        match filled {
+            Some(until) if since <= self.brief_gap_cutoff() => {
                 let lock = Gap::LocksUntil { until, suspected };
                 self.history.gaps.insert(metric.name.clone(), lock);
             }
-            None => drop(self.history.gaps.remove(&metric.name)),
+            _ => drop(self.history.gaps.remove(&metric.name)),
         }
     }
 
@@ -350,7 +350,7 @@ impl Pipeline<'_> {
         let probe = |step: &MetricStep| matches!(&step.reading, Reading::Failed(failure) if failure.question == Question::Probe);
         let steps = &self.trail.metrics;
         let since = steps.iter().filter_map(MetricStep::blocks_since).max();
-        since.filter(|_| steps.iter().any(probe))
+        if steps.iter().any(probe) { since } else { None }
     }
 
     /// Returns the fallback for an outage that began at `since`.

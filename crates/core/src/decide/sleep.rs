@@ -41,7 +41,8 @@ impl Pipeline<'_> {
     /// No window, cooldown, tolerance or probe delays the first replicas, because waking needlessly costs little.
     pub(super) fn wake(mut self) -> Decision {
         self.history.sleep = Sleep::beginning(self.history.sleep.since.unwrap_or(self.now));
-        let (scheduled, bounds) = (&self.details.scheduled, self.policy.bounds);
+        let scheduled = &self.details.scheduled;
+        let bounds = self.policy.bounds;
         if scheduled.is_off() {
             self.forget_metrics();
             self.note_schedule(BoundKind::Maximum, self.current, Replicas::ZERO);
@@ -101,8 +102,7 @@ impl Pipeline<'_> {
     /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
     pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
-        let has_minimum = self.details.scheduled.minimum().is_some();
-        let Some(after) = self.policy.bounds.sleeps_after().filter(|_| !has_minimum) else {
+        let (Some(after), None) = (self.policy.bounds.sleeps_after(), self.details.scheduled.minimum()) else {
             return false;
         };
         let steps = self.policy.metrics.iter().zip(&self.trail.metrics);
@@ -129,7 +129,8 @@ impl Pipeline<'_> {
         let Some(target) = metric.target else {
             return Some(Work::Unknown);
         };
-        let (above, load) = (target.activation()?, step.reading.value().unwrap_or_default());
+        let above = target.activation()?;
+        let load = step.reading.value().unwrap_or_default();
         let estimated_since = self.history.estimated_since.get(&metric.name).copied();
         let forecast = self.details.forecasts.get(&metric.name);
         let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));

@@ -147,15 +147,11 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
             }
             Source::Adapter => " (the metrics adapter has no value for it: check the metric's name and selector)",
         },
-        Reading::Fresh { .. }
-        | Reading::Stale { .. }
-        | Reading::NotANumber { .. }
-        | Reading::TooMany { .. }
-        | Reading::Partial { .. }
-        | Reading::Failed(_) => "",
+        _ => "",
     };
     if decision.queue_of(step).is_some() {
-        let (name, findings) = (QueuePart::Waiting.name(), findings(decision, step));
+        let name = QueuePart::Waiting.name();
+        let findings = findings(decision, step);
         return format!("{name}: {}{findings}{advice}", reading_of(step));
     }
     format!("metric {}: {}{pods}{advice}", step.metric, reading_in(decision, step))
@@ -192,11 +188,7 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
             reading_of(step)
         ),
         Reading::NotANumber { .. } => format!("not a number, counts as {compared} (whenNaN: Zero), target {amount}"),
-        Reading::Fresh { .. }
-        | Reading::Partial { .. }
-        | Reading::Stale { .. }
-        | Reading::TooMany { .. }
-        | Reading::Failed(_) => format!("{compared}{per}, target {amount}"),
+        _ => format!("{compared}{per}, target {amount}"),
     };
     // The pods' average then lies above the target value, so the verdict alone would seem to contradict it (R10).
     let has_idle_pods = step.pods.is_some_and(|pods| pods.missing + pods.unready > 0);
@@ -234,12 +226,7 @@ fn caveat(reading: &Reading) -> String {
             evidence: Evidence::Lingering { .. },
             ..
         } => " (some of its series have just ended)".to_owned(),
-        Reading::Fresh { .. }
-        | Reading::Missing { .. }
-        | Reading::NotANumber { .. }
-        | Reading::Stale { .. }
-        | Reading::TooMany { .. }
-        | Reading::Failed(_) => String::new(),
+        _ => String::new(),
     }
 }
 

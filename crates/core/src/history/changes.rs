@@ -235,7 +235,7 @@ impl Changes {
     /// several at once.
     fn is_reversal(&self, index: usize, soon: SignedDuration) -> bool {
         let (before, external) = (&self.changes[..index], &self.changes[index]);
-        let Some(direction) = external.direction().filter(|_| external.cause == ChangeCause::Foreign) else {
+        let (ChangeCause::Foreign, Some(direction)) = (external.cause, external.direction()) else {
             return false;
         };
         let mut ours = before

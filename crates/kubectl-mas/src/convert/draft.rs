@@ -203,14 +203,12 @@ fn target(old: &Value) -> Result<Value> {
         !old.is_null(),
         "it has no spec.scaleTargetRef. If it is a kustomize patch, use -k"
     );
-    let (name, kind) = (
-        name(old, "spec.scaleTargetRef.name")?,
-        old["kind"]
-            .as_str()
-            .map(str::trim)
-            .filter(|kind| !kind.is_empty())
-            .unwrap_or("Deployment"),
-    );
+    let name = name(old, "spec.scaleTargetRef.name")?;
+    let kind = old["kind"]
+        .as_str()
+        .map(str::trim)
+        .filter(|kind| !kind.is_empty())
+        .unwrap_or("Deployment");
     let is_gone = |version: &&str| {
         ["", "v1", "apps", "extensions/v1beta1"].contains(version) || version.starts_with("apps/v1beta")
     };

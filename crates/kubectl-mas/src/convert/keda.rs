@@ -122,7 +122,8 @@ fn set_fields(draft: &mut Draft, object: &Value, (min, max): (u32, u32), metrics
     let spec = &object["spec"];
     // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
     let interval = count(spec, "pollingInterval")?.filter(|seconds| *seconds < HPA_INTERVAL);
-    let wait = count(spec, "cooldownPeriod")?.filter(|_| min == 0);
+    let wait = count(spec, "cooldownPeriod")?;
+    let wait = if min == 0 { wait } else { None };
     let fields = [
         ("minReplicas", json!(min)),
         ("maxReplicas", json!(max)),
@@ -210,9 +211,9 @@ fn split_triggers(
     }
     let is_metric = |trigger: &&Value| trigger["type"] != "cron" && triggers::convert(trigger).is_ok();
     let can_scale_down = others.is_empty() || others.iter().any(is_metric);
-    match zone.filter(|_| can_scale_down && schedules.len() <= MAX_SCHEDULES) {
-        Some(zone) => (Some((zone, schedules)), others),
-        None => (None, triggers),
+    match zone {
+        Some(zone) if can_scale_down && schedules.len() <= MAX_SCHEDULES => (Some((zone, schedules)), others),
+        _ => (None, triggers),
     }
 }
 
@@ -221,7 +222,10 @@ type Cron = (String, u32, Periods);
 
 /// Returns the settings of a `cron` trigger, if a schedule can replace it.
 fn exact_cron(trigger: &Value) -> Option<Cron> {
-    let metadata = Some(&trigger["metadata"]).filter(|_| trigger["type"] == "cron")?;
+    if trigger["type"] != "cron" {
+        return None;
+    }
+    let metadata = &trigger["metadata"];
     let [start, end, zone] = ["start", "end", "timezone"].map(|field| optional(metadata, field));
     let zone = zone.filter(|zone| TimeZone::get(zone).is_ok())?;
     let replicas = count(metadata, "desiredReplicas")
@@ -252,7 +256,8 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
             "pollingInterval was dropped: the operator evaluates every 15 s, as KEDA's HPA does, also at zero replicas";
         draft.note("/spec", text);
     }
-    let (old, is_converted) = (&spec["fallback"], draft.spec()["fallback"].is_object());
+    let old = &spec["fallback"];
+    let is_converted = draft.spec()["fallback"].is_object();
     let text = match old["behavior"].as_str() {
         _ if !old.is_object() => None,
         Some("currentReplicas" | "currentReplicasIfHigher") if !is_converted => None,
@@ -297,10 +302,8 @@ fn note_differences(draft: &mut Draft, spec: &Value) {
 
 /// Returns a metric that recommends `replicas` while `metric` is above its activation value.
 fn floor(metric: &Value, replicas: u32) -> Option<Value> {
-    let (query, above) = (
-        metric["prometheus"]["query"].as_str()?,
-        metric["activationValue"].as_str().unwrap_or("0"),
-    );
+    let query = metric["prometheus"]["query"].as_str()?;
+    let above = metric["activationValue"].as_str().unwrap_or("0");
     Some(json!({
         "prometheus": {"query": format!("{replicas} * ({} > bool {above})", bracketed(query))}, "target": {"averageValue": 1},
         "whenMissing": metric["whenMissing"], "whenNaN": metric["whenNaN"],

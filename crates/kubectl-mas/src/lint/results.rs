@@ -33,7 +33,8 @@ pub(super) async fn mistakes(
     if query.plan().is_err_and(PlanError::prevents_sending) {
         return Ok((Vec::new(), facts));
     }
-    let (namespace, now) = (&autoscaler.namespace, Timestamp::now());
+    let namespace = &autoscaler.namespace;
+    let now = Timestamp::now();
     let text = picked(query.text(), written.series.as_ref());
     let series = match archive.ask(&text, namespace, When::At(now)).await {
         Ok(response) => response.series,
@@ -73,7 +74,8 @@ pub(super) async fn mistakes(
         ([_], None) if absent.is_some() && query.plan().is_ok_and(|plan| plan.has_constant) => {
             absent.map(|selector| unused_selector(&selector, metric))
         }
-        ([one], None) => above_max_replicas(autoscaler, metric, one).filter(|_| is_load),
+        ([one], None) if is_load => above_max_replicas(autoscaler, metric, one),
+        ([_], None) => None,
         (series, None) => Some(several(metric, written, series.len())),
     };
     Ok((mistake.into_iter().collect(), facts))
@@ -91,7 +93,8 @@ async fn selectors(
         let selector = leaf.selector.instant(SignedDuration::ZERO);
         match scrape_interval(archive, &selector, namespace, now).await {
             Ok(None) => absent = absent.or(Some(selector)),
-            Ok(interval) => slowest = slowest.max(interval.filter(|_| leaf.range.is_some() || !leaf.over_time)),
+            Ok(interval) if leaf.range.is_some() || !leaf.over_time => slowest = slowest.max(interval),
+            Ok(_) => {}
             Err(rejection) if is_query_error(&rejection) => {}
             Err(rejection) => return Err(rejection),
         }
@@ -137,7 +140,8 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
             labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ")
         )
     });
-    let (function, query) = (if is_total { "sum" } else { "avg" }, bracketed(&written.query.query));
+    let function = if is_total { "sum" } else { "avg" };
+    let query = bracketed(&written.query.query);
     Mistake::new(Rule::SeveralSeries, QUERY, message).better(format!("{function}{}{query}", by.unwrap_or_default()))
 }
 
@@ -173,10 +177,8 @@ fn above_max_replicas(autoscaler: &Autoscaler, metric: &Metric, series: &Points)
         .target
         .filter(|target| target.kind() == TargetKind::AverageValue)?;
     let load = Quantity::from_f64(series.points.first()?.1)?;
-    let (needed, most) = (
-        Ratio::new(load, target.amount()).times_ceil(Replicas::new(1)),
-        autoscaler.policy.bounds.max(),
-    );
+    let needed = Ratio::new(load, target.amount()).times_ceil(Replicas::new(1));
+    let most = autoscaler.policy.bounds.max();
     let (place, _) = metric.written_target()?;
     (needed > most).then(|| {
         let message = format!(

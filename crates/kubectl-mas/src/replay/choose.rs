@@ -12,8 +12,8 @@ use crate::autoscaler::Autoscaler;
 use crate::convert::{Effect, TENANT_FIELDS};
 use crate::manifest::{Identity, Manifest};
 use crate::prometheus::Server;
-use crate::promql::split_url;
 use crate::setting::Setting;
+use crate::text::split_url;
 
 const ALONE: &str = "replay it alone, with that server in --prometheus";
 

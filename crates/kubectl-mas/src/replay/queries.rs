@@ -284,7 +284,7 @@ impl Queries<'_> {
     pub(super) fn usage(self, resource: &str, container: Option<&str>) -> Result<String> {
         let is_cpu = resource == "cpu";
         let series = self.pod_selector(usage_metric(resource)?, &[containers(container)]);
-        if let Some(range) = self.installation.cpu_range.filter(|_| is_cpu).map(|it| it.as_secs()) {
+        if is_cpu && let Some(range) = self.installation.cpu_range.map(|it| it.as_secs()) {
             // A rate counts a series only for the time that it existed. So include the pods that have ended in the
             // range, and add up the series of a restarted container.
             let pods = self.pods_among(&|selector| format!("last_over_time({selector}[{range}s])"));

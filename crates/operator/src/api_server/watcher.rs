@@ -52,10 +52,12 @@ pub(crate) struct ResilientWatcher {
 impl ResilientWatcher {
     /// Creates a watcher of `api`, which serves `resource`.
     pub(crate) fn new(resource: &ApiResource, api: Api<DynamicObject>, config: Config) -> Self {
-        let (opened, namespace) = (watch::Sender::new(None), api.namespace().map(str::to_owned));
+        let opened = watch::Sender::new(None);
+        let namespace = api.namespace().map(str::to_owned);
         let client = observed(api.into_client(), opened.clone());
         let api = dynamic(&client, resource, namespace.as_deref());
-        let (now, config) = (Instant::now(), config.page_size(PAGE_SIZE));
+        let now = Instant::now();
+        let config = config.page_size(PAGE_SIZE);
         Self {
             stream: watcher(api.clone(), config.clone()).boxed(),
             api,

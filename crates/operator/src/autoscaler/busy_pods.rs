@@ -92,16 +92,18 @@ impl BusyPodsState {
             .retain(|name, marked| owned.get(name).is_some_and(|pod| pod.uid == marked.uid));
         let marked = owned.iter().filter(|(_, pod)| has_mark(pod));
         let visible: BTreeSet<String> = marked.map(|(name, _)| name.clone()).collect();
-        for name in visible.iter().filter(|_| adopts) {
-            let uid = owned[name].uid.clone();
-            self.marks.entry(name.clone()).or_insert(OwnedPod { uid, cost: None });
+        if adopts {
+            for name in &visible {
+                let uid = owned[name].uid.clone();
+                self.marks.entry(name.clone()).or_insert(OwnedPod { uid, cost: None });
+            }
         }
         if visible != self.visible || self.changed_at.is_none() {
             (self.visible, self.changed_at) = (visible, Some(now));
         }
         let lost = self.marks.keys().find(|name| !self.visible.contains(*name));
-        if let Some(lost) = lost.filter(|_| self.is_settled(now)) {
-            self.overwritten = Some(lost.clone());
+        if lost.is_some() && self.is_settled(now) {
+            self.overwritten = lost.cloned();
         }
     }
 

@@ -435,10 +435,8 @@ impl MembershipState {
         else {
             return;
         };
-        let next = profile
-            .compiled
-            .advance(operation, &Event::Replied(acted.reply), now)
-            .operation;
+        let event = Event::Replied(acted.reply);
+        let next = profile.compiled.advance(operation, &event, now).operation;
         // A successful undo must not hide the error that caused the abort.
         if acted.error.is_some() || !matches!(next.work, Work::Leave(Leave::Aborting { .. })) {
             self.execution.act_error = acted.error;

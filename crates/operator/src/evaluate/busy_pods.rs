@@ -128,11 +128,7 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
                 None => problem.to_owned(),
             }
         }),
-        Reading::Partial { .. }
-        | Reading::Stale { .. }
-        | Reading::NotANumber { .. }
-        | Reading::TooMany { .. }
-        | Reading::Failed(_) => {
+        _ => {
             return unusable(format!(
                 "the query of busyPods is unusable: {}",
                 explain::reading(&reading)

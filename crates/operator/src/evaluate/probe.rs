@@ -39,7 +39,11 @@ async fn probe(
     read: &MetricReading,
     timeout: QueryDeadline,
 ) -> (MetricReading, Vec<Finding>) {
-    let query = metric.as_query().filter(|_| read.reading.is_unprobed());
+    let query = if read.reading.is_unprobed() {
+        metric.as_query()
+    } else {
+        None
+    };
     let Some((metric, Ok(prometheus))) = query.map(|metric| (metric, seen.sources.client(&metric.source))) else {
         return (read.clone(), Vec::new());
     };

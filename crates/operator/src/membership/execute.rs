@@ -316,10 +316,8 @@ fn report_scale_write(
     report: &mut MembershipReport,
 ) {
     let now = check.now;
-    let replied = check
-        .profile
-        .compiled
-        .advance(operation, &Event::Replied(written.reply()), now);
+    let event = Event::Replied(written.reply());
+    let replied = check.profile.compiled.advance(operation, &event, now);
     let is_rejected = matches!(written, ScaleWrite::Refused(_));
     let is_rejected_again = parts.membership.record_scale_write(replied.operation, is_rejected);
     let why = explain::operation(operation);
@@ -491,9 +489,7 @@ async fn write(context: &Context, check: &MemberCheck, patch: Patch<Value>, dead
         Err(CallError::NotLeader { .. } | CallError::TooLate { .. }) => ScaleWrite::NotSent,
         Err(error) if error.is_unknown() => ScaleWrite::Unknown,
         Err(error) => {
-            let namespace = &cluster.namespace;
-            let target = &cluster.target;
-            tracing::warn!(%namespace, %target, %error, "failed to write the replicas");
+            tracing::warn!(namespace = %cluster.namespace, target = %cluster.target, %error, "failed to write the replicas");
             ScaleWrite::Refused(error.to_string())
         }
     };

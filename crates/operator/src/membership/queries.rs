@@ -36,12 +36,7 @@ impl PromQlSource for ProfileQueries {
             let planned = PlannedQuery::new(query, None);
             match prometheus.read(&planned, Instant::now() + self.limit).await {
                 Reading::Fresh { value, .. } => Some(value.as_f64()),
-                Reading::Stale { .. }
-                | Reading::Missing { .. }
-                | Reading::NotANumber { .. }
-                | Reading::TooMany { .. }
-                | Reading::Partial { .. }
-                | Reading::Failed(_) => None,
+                _ => None,
             }
         }
         .boxed()

@@ -120,16 +120,7 @@ fn reason_of(wait: &Wait) -> Option<&'static str> {
         Wait::NodeLost => reason::NODE_NOT_LOST,
         Wait::JoinStalled => reason::JOIN_STALLED,
         Wait::TargetReplaced => reason::TARGET_REPLACED,
-        Wait::Step(_)
-        | Wait::Patch
-        | Wait::PodGone
-        | Wait::Forgotten
-        | Wait::Joined
-        | Wait::Settled
-        | Wait::UnderWay
-        | Wait::Undone(_)
-        | Wait::Stopped
-        | Wait::Deposed => return None,
+        _ => return None,
     })
 }
 

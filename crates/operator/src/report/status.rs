@@ -105,12 +105,12 @@ fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
     let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
     let mut held = for_members.into_iter().filter_map(condition);
     let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
-    match held.find(is_held).filter(|_| is_wanted) {
-        Some(held) => clip(
+    match held.find(is_held) {
+        Some(held) if is_wanted => clip(
             format!("{summary}{POINTER}{} ({})", held.type_, held.reason),
             MAX_SUMMARY,
         ),
-        None => summary.to_owned(),
+        _ => summary.to_owned(),
     }
 }
 
@@ -277,11 +277,7 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
             "after a gap, scaling down is blocked for {}, because the query cannot be probed: {why}",
             explain::span(query.look_back())
         )),
-        Reading::Stale { .. }
-        | Reading::Missing { .. }
-        | Reading::NotANumber { .. }
-        | Reading::TooMany { .. }
-        | Reading::Partial { .. } => {
+        _ => {
             let wants_zero = metric.checks.counts_as_zero(&step.reading);
             let remedy =
                 wants_zero.then_some("; so whenMissing: Zero and whenNaN: Zero apply only with dataChecks: Disabled");

@@ -24,7 +24,8 @@ pub(super) async fn for_delay<S: Store>(
 ) -> Option<Quantity> {
     let latest = selectors.iter().max_by_key(|selected| selected.delay);
     let latest = latest.filter(|selected| !selected.delay.is_zero())?;
-    let (selector, age) = (latest.leaf.name(), latest.age().unwrap_or_default());
+    let selector = latest.leaf.name();
+    let age = latest.age().unwrap_or_default();
     let correction = Correction {
         selectors: selectors.iter().map(|selected| adjustment(selected, None)).collect(),
         ago: SignedDuration::ZERO,
@@ -131,7 +132,7 @@ pub(super) async fn for_double_count<S: Store>(
     context: &ProbeContext,
 ) {
     // `perPod` needs no correction, because only existing pods count.
-    let Some(result) = checked.reading.value().filter(|_| context.per_pod.is_none()) else {
+    let (Some(result), None) = (checked.reading.value(), &context.per_pod) else {
         return;
     };
     let lingering = selectors.iter().find(|selected| may_linger(selected, context));
@@ -166,7 +167,10 @@ pub(super) async fn for_double_count<S: Store>(
     let window = selectors.iter().filter_map(living_window).max();
     // Only a delay justifies a corrected value above the result. Otherwise a scrape has raised it since the query.
     let is_raised_by_delay = corrected > result && selectors.iter().any(|selected| !selected.delay.is_zero());
-    if let Some(window) = window.filter(|_| lingering.is_some() && !is_raised_by_delay) {
+    if lingering.is_some()
+        && !is_raised_by_delay
+        && let Some(window) = window
+    {
         let silence = selectors
             .iter()
             .filter_map(|it| Some(it.rounded_up(it.silence()?)))
@@ -201,21 +205,22 @@ fn adjustment<'a, Scope>(selected: &Selected<'a, Scope>, living_within: Option<S
 /// Returns how recent a series' last sample must be for the series to count as alive. The window ends at the time to
 /// which the query is shifted.
 fn living_window<Scope>(selected: &Selected<'_, Scope>) -> Option<SignedDuration> {
-    let age = selected.current.newest.filter(|_| selected.leaf.lingers)?;
-    let age = (age - selected.delay).max(SignedDuration::ZERO);
+    if !selected.leaf.lingers {
+        return None;
+    }
+    let age = (selected.current.newest? - selected.delay).max(SignedDuration::ZERO);
     Some(selected.rounded_up(age + selected.silence()?))
 }
 
 /// Returns whether the result may include the full value of series that have ended.
 fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> bool {
-    let (current, workload) = (&selected.current, context.workload);
+    let current = &selected.current;
+    let workload = context.workload;
     let is_silent = current.oldest.is_some_and(|oldest| selected.has_ended(oldest));
     let is_only_in_range = selected.range.as_ref().is_ok_and(|range| range.series > current.series);
 
-    let (replicas, before) = (
-        u64::from(workload.replicas.get()),
-        u64::from(workload.replicas_before.get()),
-    );
+    let replicas = u64::from(workload.replicas.get());
+    let before = u64::from(workload.replicas_before.get());
     let explained = match before {
         before if before > replicas => current.suppliers_before.saturating_mul(replicas) / before,
         _ => current.suppliers_before,

@@ -41,7 +41,8 @@ impl<'a, Scope> Selected<'a, Scope> {
         if selected.is_sparse() {
             let age = store.newest_in_range(&selected.scope).await?;
             // The rate of series that have ended should decay to zero, so it gets no delay correction.
-            (selected.current.newest, selected.current.oldest) = (age, age.filter(|_| leaf.lingers));
+            selected.current.newest = age;
+            selected.current.oldest = if leaf.lingers { age } else { None };
         }
         selected.interval = selected.scrape_interval();
         selected.delay = selected.measured_delay().unwrap_or_default();

@@ -54,11 +54,7 @@ pub(super) fn raw_metric(expression: &Expr, is_counter: fn(&str) -> bool) -> Opt
             arguments.find_map(|argument| counter(argument))
         }
         Expr::VectorSelector(VectorSelector { name, .. }) => name.as_deref().filter(|name| is_counter(name)),
-        Expr::MatrixSelector(_)
-        | Expr::Subquery(_)
-        | Expr::NumberLiteral(_)
-        | Expr::StringLiteral(_)
-        | Expr::Extension(_) => None,
+        _ => None,
     }
 }
 

@@ -183,7 +183,8 @@ impl Check<'_> {
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
         let own = any_of(self.addresses.iter().map(String::as_str).collect());
         let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
-        let (jobs, history) = (format!("job=~{}", quoted(&of_series("job"))), HISTORY.as_secs());
+        let jobs = format!("job=~{}", quoted(&of_series("job")));
+        let history = HISTORY.as_secs();
         let rows = [
             row(
                 "scraped",

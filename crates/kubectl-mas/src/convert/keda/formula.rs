@@ -26,7 +26,8 @@ pub(super) fn trigger(modifiers: &Value, triggers: &[&Value]) -> Result<Value> {
         "the triggers ask different servers"
     );
     let is_zero_if_empty = |trigger: &&Value| flag(&trigger["metadata"], "ignoreNullValues") != Some(false);
-    let (formula, mut query) = (text(modifiers, "formula")?, Vec::new());
+    let formula = text(modifiers, "formula")?;
+    let mut query = Vec::new();
     for token in Regex::new(r"[0-9]+(\.[0-9]+)?|\w+|\*\*|\S")?.find_iter(&formula) {
         let token = token.as_str();
         query.push(match triggers.iter().find(|trigger| trigger["name"] == token) {

@@ -9,7 +9,7 @@ use super::exporters::kafka::Consumers;
 use crate::convert::cron;
 use crate::convert::draft::{Draft, Effect};
 use crate::keda_fields::{amount, count, flag, optional, text};
-use crate::promql::split_url;
+use crate::text::split_url;
 
 /// The known metadata keys of the triggers that need no exporter. KEDA itself no longer reads `metricName`.
 const METADATA: [&str; 15] = [
@@ -104,10 +104,8 @@ fn name(trigger: &Value, earlier: &[Converted]) -> Option<String> {
 }
 
 pub(super) fn convert(trigger: &Value) -> Result<Converted> {
-    let (kind, metadata) = (
-        trigger["type"].as_str().unwrap_or_default().trim(),
-        &trigger["metadata"],
-    );
+    let kind = trigger["type"].as_str().unwrap_or_default().trim();
+    let metadata = &trigger["metadata"];
     let field = if trigger["metricType"] == "Value" {
         "value"
     } else {

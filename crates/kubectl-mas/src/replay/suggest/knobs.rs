@@ -44,7 +44,9 @@ impl Knobs {
         capacity: u32,
     ) -> Self {
         let policy = &autoscaler.policy;
-        let (up, down, min) = (&policy.scale_up, &policy.scale_down, policy.bounds.lowest().get());
+        let up = &policy.scale_up;
+        let down = &policy.scale_down;
+        let min = policy.bounds.lowest().get();
         let others = |field: &str, current: u32, values: &[u32]| {
             let others = values.iter().filter(|value| **value != current);
             others.map(|value| Setting::new(field, value)).collect::<Vec<_>>()
@@ -148,10 +150,8 @@ impl Knobs {
 /// the time. Never goes below 2, because those replicas provide availability. Returns none with `spec.membership`,
 /// because the minimum may protect a quorum.
 pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>]) -> Vec<u32> {
-    let (min, max) = (
-        autoscaler.policy.bounds.lowest().get(),
-        autoscaler.policy.bounds.max().get(),
-    );
+    let min = autoscaler.policy.bounds.lowest().get();
+    let max = autoscaler.policy.bounds.max().get();
     // KEDA scales to zero between its cron periods only while `minReplicaCount` is 0.
     let is_off = |schedule: &Schedule| schedule.max_replicas == Some(0);
     let sleeps = min == 0 || autoscaler.kind == SCALED_OBJECT && autoscaler.spec.schedules.iter().any(is_off);
@@ -171,8 +171,11 @@ pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>
 fn policies(field: &str, current: &ScalingRules, values: &[&[(&str, u32, u32)]]) -> Vec<Setting> {
     let policy =
         |(kind, value, period): &(&str, u32, u32)| json!({"type": kind, "value": value, "periodSeconds": period});
-    let values = values.iter().filter(|_| current.select == SelectPolicy::Max);
+    if current.select != SelectPolicy::Max {
+        return Vec::new();
+    }
     values
+        .iter()
         .map(|policies| Setting::new(field, policies.iter().map(policy).collect::<Value>()))
         .collect()
 }

@@ -20,7 +20,8 @@ pub(super) async fn sole_writer(
     spec: &mut CompiledSpec,
     target: &TargetView,
 ) -> Result<(), Obstacle> {
-    let (me, reference) = (input.contender(), &input.parsed().scale_target_ref);
+    let me = input.contender();
+    let reference = &input.parsed().scale_target_ref;
     let conflict = input.context.conflicts.check(&input.snapshot.namespace, &me).await;
     let checked = check_conflict(conflict, reference).and_then(|kept| {
         check_unmanaged(reference, target, spec)?;
@@ -119,7 +120,9 @@ fn check_unmanaged(
     target: &TargetView,
     spec: &CompiledSpec,
 ) -> Result<(), Obstacle> {
-    let (reason, message) = if let Some(owner) = target.owner.as_ref().filter(|_| !spec.ignores_owner) {
+    let (reason, message) = if !spec.ignores_owner
+        && let Some(owner) = &target.owner
+    {
         let message = format!(
             "{kind} {name} is managed by {} {}, which has set its replicas: if that owner sets only the initial count, \
              set spec.ownerCheck: Disabled (for Flagger, see docs/guide/gitops.md); otherwise point scaleTargetRef at \

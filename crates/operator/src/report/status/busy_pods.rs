@@ -17,12 +17,8 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
         return;
     }
     let verdict = busy_pods.and_then(able_to_select);
-    FeatureCondition::AbleToSelectPods.set(
-        &mut status.conditions,
-        verdict,
-        Some(autoscaler.snapshot.generation),
-        now,
-    );
+    let generation = Some(autoscaler.snapshot.generation);
+    FeatureCondition::AbleToSelectPods.set(&mut status.conditions, verdict, generation, now);
 }
 
 /// Returns no condition until the query has been sent, which needs a pod.

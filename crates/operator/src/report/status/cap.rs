@@ -20,12 +20,8 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     }
     let reading = acted.decided().and_then(|decided| decided.seen.cap_reading.as_ref());
     let verdict = reading.map(|reading| cap_available(cap, reading));
-    FeatureCondition::ReplicaCapAvailable.set(
-        &mut status.conditions,
-        verdict,
-        Some(autoscaler.snapshot.generation),
-        now,
-    );
+    let generation = Some(autoscaler.snapshot.generation);
+    FeatureCondition::ReplicaCapAvailable.set(&mut status.conditions, verdict, generation, now);
 }
 
 fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String) {

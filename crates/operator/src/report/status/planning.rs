@@ -19,13 +19,9 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     let scheduled = spec.map(|spec| spec.scheduled(now)).unwrap_or_default();
     status.active_schedules = scheduled.active.iter().map(explain::schedule).collect();
     status.next_schedule = scheduled.next.as_ref().map(explain::next_schedule);
+    let generation = Some(autoscaler.snapshot.generation);
     let mut set = |condition: FeatureCondition, verdict| {
-        condition.set(
-            &mut status.conditions,
-            verdict,
-            Some(autoscaler.snapshot.generation),
-            now,
-        );
+        condition.set(&mut status.conditions, verdict, generation, now);
     };
     set(FeatureCondition::SchedulesValid, planning.and_then(schedules_valid));
     match acted {

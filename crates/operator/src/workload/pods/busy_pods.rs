@@ -52,8 +52,9 @@ impl Pods {
             ..candidate(cached, target.first_ordinal)
         });
         let is_predictable = owned.len() == pods.len() && !target.has_old_replica_set;
+        let order = if is_predictable { order(&pods) } else { None };
         Ok(ScaleDownPods {
-            order: order(&pods).filter(|_| is_predictable).unwrap_or_default(),
+            order: order.unwrap_or_default(),
             candidates: candidates.collect(),
             owned,
         })
@@ -63,7 +64,10 @@ impl Pods {
 /// Returns the order of the pods' controller, if they all have the same one and its order is known.
 fn order(pods: &[CachedPod]) -> Option<RemovalOrder> {
     let first = &pods.first()?.owner;
-    let owner = first.as_ref().filter(|_| pods.iter().all(|pod| pod.owner == *first))?;
+    if pods.iter().any(|pod| pod.owner != *first) {
+        return None;
+    }
+    let owner = first.as_ref()?;
     if owner.is_of_kind("apps", "ReplicaSet") {
         return Some(RemovalOrder::DeletionCost);
     }
