@@ -166,5 +166,14 @@ mod tests {
         let of_alpha = crate::policy(&crate::parse(&object).spec.unwrap(), |_| Seconds::ZERO);
         let of_beta = v1beta1::policy(&v1beta1::parse(&object).spec.unwrap(), |_| Seconds::ZERO);
         assert_eq!([of_alpha.unwrap(), of_beta.unwrap()], [expected.clone(), expected]);
+
+        // Only `v1beta1` allows a minimum of 0, and an empty list of metrics.
+        let valid = crate::parse(&object).spec.unwrap();
+        let mut at_zero = valid.clone();
+        at_zero.min_replicas = 0;
+        let mut empty = valid;
+        empty.metrics.clear();
+        let paths = [at_zero, empty].map(|spec| crate::policy(&spec, |_| Seconds::ZERO).unwrap_err().path);
+        assert_eq!(paths, ["spec.minReplicas", "spec.metrics"]);
     }
 }

@@ -233,11 +233,10 @@ fn spec_with_a_metric_of_unknown_kind_still_converts_to_a_policy() {
 #[test]
 fn invalid_value_gives_an_error_with_the_field_path() {
     let cases = [
-        ("minReplicas", json!(0), "spec.minReplicas"),
+        ("minReplicas", json!(-1), "spec.minReplicas"),
         ("maxReplicas", json!(-1), "spec.maxReplicas"),
         ("minReplicas", json!(11), "spec.minReplicas"),
         ("intervalSeconds", json!(0), "spec.intervalSeconds"),
-        ("metrics", json!([]), "spec.metrics"),
         ("metrics", json!(vec![metric(); 9]), "spec.metrics"),
         ("metrics", json!([metric(), metric()]), "spec.metrics[1].name"),
         ("metrics.0.name", json!("x".repeat(64)), "spec.metrics[0].name"),

@@ -52,7 +52,7 @@ fn metric_of_unknown_kind_keeps_only_its_name() {
     let mut spec = spec();
     let future = json!({
         "name": "cpu",
-        "resource": {"name": "cpu"},
+        "nodes": {"name": "cpu"},
         "target": {"averageUtilization": 80, "value": [1]},
         "whenMissing": "Guess",
     });
