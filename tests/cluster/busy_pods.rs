@@ -15,6 +15,10 @@ const SOON: &str = "patches:
 - target: {kind: MetricAutoscaler, name: job-worker}
   patch: |
     - {op: replace, path: /spec/cooldown/scaleToZeroSeconds, value: 10}
+# The query's own lookback would block a scale-down for the first six minutes of its series (R2).
+- target: {kind: MetricAutoscaler, name: llm}
+  patch: |
+    - {op: add, path: /spec/metrics/0/prometheus/lookBackSeconds, value: 60}
 ";
 
 const WITHOUT_BUSY_PODS: &str = "- target: {kind: MetricAutoscaler}
