@@ -76,7 +76,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 50 minutes o
 
 .PHONY: test-all
 test-all: export SERVERS := newest
-test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; about two hours)
+test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; almost three hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
 	$(EACH); each doc semver test test-extended test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check release test-release
 
