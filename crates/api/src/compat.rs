@@ -173,7 +173,8 @@ mod tests {
         at_zero.min_replicas = 0;
         let mut empty = valid;
         empty.metrics.clear();
-        let paths = [at_zero, empty].map(|spec| crate::policy(&spec, |_| Seconds::ZERO).unwrap_err().path);
-        assert_eq!(paths, ["spec.minReplicas", "spec.metrics"]);
+        let error = |spec| crate::policy(&spec, |_| Seconds::ZERO).unwrap_err().to_string();
+        assert_eq!(error(at_zero), "spec.minReplicas: must be at least 1, not 0");
+        assert_eq!(error(empty), "spec.metrics: must have 1 to 8 metrics, not 0");
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use reqwest::Url;
 use rustls::client::Resumption;
-use rustls::crypto::ring;
+use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::{CertificateError, ClientConfig, RootCertStore};
@@ -136,7 +136,10 @@ impl From<&rustls::Error> for HandshakeFailure {
 
 /// Installs `ring` as the process-wide crypto provider, unless a provider is installed already.
 pub(crate) fn use_ring() {
-    let _ = ring::default_provider().install_default();
+    if CryptoProvider::get_default().is_none() {
+        // This fails only if another thread has just installed a provider, which is fine.
+        let _ = ring::default_provider().install_default();
+    }
 }
 
 #[cfg(test)]

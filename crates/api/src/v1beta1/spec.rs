@@ -1,6 +1,7 @@
 //! The complete spec of `v1beta1`, which later releases extend with new fields, and its typed resource.
 //!
-//! A field's doc comment and attributes become its schema in the CRD. Fields that `v1alpha1` has keep its schema.
+//! A field's doc comment and attributes become its schema in the CRD. A field that `v1alpha1` has too keeps that
+//! version's schema, unless `crd::CHANGED` lists it.
 
 use kube::CustomResource;
 use kube::core::DynamicObject;

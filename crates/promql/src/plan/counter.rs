@@ -54,7 +54,11 @@ pub(super) fn raw_metric(expression: &Expr, is_counter: fn(&str) -> bool) -> Opt
             arguments.find_map(|argument| counter(argument))
         }
         Expr::VectorSelector(VectorSelector { name, .. }) => name.as_deref().filter(|name| is_counter(name)),
-        _ => None,
+        Expr::MatrixSelector(_)
+        | Expr::Subquery(_)
+        | Expr::NumberLiteral(_)
+        | Expr::StringLiteral(_)
+        | Expr::Extension(_) => None,
     }
 }
 

@@ -22,7 +22,11 @@ pub(super) fn is_mean(expression: &Expr) -> bool {
         }
         // A function of an average is an average too: `avg_over_time((a / b)[5m:])`, `clamp_max(a / b, 1)`.
         Expr::Call(Call { args, .. }) => args.args.iter().any(|argument| is_mean(argument)),
-        _ => false,
+        Expr::VectorSelector(_)
+        | Expr::MatrixSelector(_)
+        | Expr::NumberLiteral(_)
+        | Expr::StringLiteral(_)
+        | Expr::Extension(_) => false,
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use reqwest::{Certificate, Identity, redirect};
-use rustls::crypto::ring;
+use rustls::crypto::{CryptoProvider, ring};
 
 use super::config::Settings;
 use super::files::{self, Stamp};
@@ -126,8 +126,7 @@ fn client_with_cas(
     ca_certificates: Option<Vec<Certificate>>,
     settings: &Settings,
 ) -> Result<reqwest::Client, SourceError> {
-    // This does nothing if a crypto provider is installed already. A second one would make kube panic at startup.
-    let _ = ring::default_provider().install_default();
+    use_ring();
     let mut client = reqwest::Client::builder()
         .http1_only()
         .redirect(redirect::Policy::none())
@@ -145,6 +144,15 @@ fn client_with_cas(
         client = client.identity(identity(certificate)?);
     }
     client.build().map_err(|error| SourceError::Client(error.without_url()))
+}
+
+/// Installs `ring` as the crypto provider, unless one is installed already. A second provider in the process makes kube
+/// panic at startup.
+fn use_ring() {
+    if CryptoProvider::get_default().is_none() {
+        // An error only means that another thread has just installed a provider, which is fine.
+        let _ = ring::default_provider().install_default();
+    }
 }
 
 fn ca_certificates(path: &Path) -> Result<Vec<Certificate>, SourceError> {
