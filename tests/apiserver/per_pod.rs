@@ -14,14 +14,9 @@ use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
 const LOAD: &str = "load_of_pod";
 
-/// Returns the series that holds the load of one pod.
-fn series_of(env: &TestEnv, pod: &str) -> String {
-    format!("{LOAD}{{namespace=\"{}\",pod=\"{pod}\"}}", env.namespace)
-}
-
 /// Sets the load of one pod, and waits until Prometheus returns it.
 pub(crate) async fn set(env: &TestEnv, pod: &str, value: f64) {
-    let series = series_of(env, pod);
+    let series = format!("{LOAD}{{namespace=\"{}\",pod=\"{pod}\"}}", env.namespace);
     env.exporter.set(&series, value);
     env.prometheus
         .wait_for(&series, |seen| (seen - value).abs() < 1e-9)
@@ -121,11 +116,14 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
         &["load"],
     );
 
-    // Lower the load of all pods in one scrape. If the operator saw only some of them fall, it would scale to 3, and
-    // then wait for new samples before the second step.
     for pod in own_pods(&env, "web", 4).await {
-        env.exporter.set(&series_of(&env, &pod), 40.0);
+        set(&env, &pod, 40.0).await;
     }
+    // The new pods count as at the target value until they have been Ready for a minute, so the deadline is longer.
+    eventually_slowly("the new pods count with their own load", DEADLINE * 3, || async {
+        env.replicas(kind, "web").await == 2
+    })
+    .await;
     env.wait_replicas(kind, "web", 2).await;
     env.wait_status("web", "the average of the remaining pods", |status| {
         (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
