@@ -12,7 +12,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::shared::plane;
-use crate::test_env::{DEADLINE, LOAD, TestEnv};
+use crate::test_env::{DEADLINE, LOAD, TestEnv, mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 const MINUTE: Duration = Duration::from_mins(1);
@@ -80,7 +80,12 @@ async fn r2a_doubled_data_in_a_rollout_does_not_raise_the_forecast() {
     eventually("the next minute", DEADLINE + MINUTE, || async { minute() > doubled_in }).await;
     operator.wait_evaluations(4).await;
     assert_eq!(env.replicas("Deployment", "web").await, 6);
-    env.wait_summary_mentions("web", &["12", "forecast 6"]).await;
+    // A changed value reaches the status only when the stored status is a minute old (R24).
+    eventually("the summary shows the doubled value", DEADLINE + MINUTE, || async {
+        let summary = env.status("web").await.summary.unwrap_or_default();
+        mentions(&summary, &["12", "forecast 6"]).then_some(()).ok_or(summary)
+    })
+    .await;
 
     env.exporter.set(LOAD, 8.0);
     env.wait_wanted("Deployment", "web", 8).await;

@@ -1,8 +1,9 @@
 //! GitOps tools that own `spec.replicas` by server-side apply.
 
+use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::{Value, json};
 
-use crate::test_env::{TestEnv, assert_mentions};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 /// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
 fn manifest(env: &TestEnv, replicas: &str) -> String {
@@ -103,8 +104,11 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
         env.shell(r#"kubectl patch deployment web --field-manager=owner -p '{"spec": {"replicas": 2}}'"#)
             .await;
     }
-    // The message still names the owner after the operator has restored the minimum.
-    env.wait_wanted("Deployment", "web", 3).await;
+    // The operator waits a minute before it restores the minimum. After that, the message still names the owner.
+    eventually_slowly("the minimum is restored", DEADLINE * 2, || async {
+        env.replicas("Deployment", "web").await == 3
+    })
+    .await;
     operator.wait_evaluations(2).await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "Contended").await,
