@@ -52,7 +52,12 @@ async fn r28_autoscaler_whose_write_is_queued_writes_only_its_newest_replica_cou
             .filter(|it| (it.replicas, it.code) == (Some(size), 200))
             .count()
     };
-    assert_eq!((written(2), written(3)), (SLOTS, names.len()));
+    assert_eq!(
+        (written(2), written(3)),
+        (SLOTS, names.len()),
+        "{requests:#?}\n{}",
+        log()
+    );
     let patches = requests.iter().filter(|request| request.verb == "patch");
     assert_eq!(patches.count(), SLOTS + names.len(), "{requests:#?}");
     assert_eq!(overloads(), 1, "{}", log());
