@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
@@ -31,11 +30,8 @@ async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     }
     assert_eq!(env.replicas("Deployment", "web").await, 1);
     env.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    eventually("there are two replicas again", Duration::from_mins(4), || async {
-        let replicas = env.replicas("Deployment", "web").await;
-        (replicas == 2).then_some(()).ok_or(format!("{replicas}"))
-    })
-    .await;
+    env.wait_wanted_within("Deployment", "web", 2, Duration::from_mins(4))
+        .await;
     let status = env.wait_status("web", "the correction is reported", |status| {
         (status.current_replicas == Some(2)).then(|| status.clone())
     });

@@ -120,10 +120,7 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
         set(&env, &pod, 40.0).await;
     }
     // The new pods count as at the target value until they have been Ready for a minute, so the deadline is longer.
-    eventually_slowly("the new pods count with their own load", DEADLINE * 3, || async {
-        env.replicas(kind, "web").await == 2
-    })
-    .await;
+    env.wait_wanted_within(kind, "web", 2, DEADLINE * 3).await;
     env.wait_replicas(kind, "web", 2).await;
     env.wait_status("web", "the average of the remaining pods", |status| {
         (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
@@ -213,8 +210,5 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     assert_mentions(&message, &["load"]);
     assert!(until.is_some());
     assert!((2..4).contains(&env.replicas("StatefulSet", "web").await));
-    eventually_slowly("one is left", DEADLINE * 3, || async {
-        env.replicas("StatefulSet", "web").await == 1
-    })
-    .await;
+    env.wait_wanted_within("StatefulSet", "web", 1, DEADLINE * 3).await;
 }

@@ -341,9 +341,14 @@ impl TestEnv {
 
     /// Waits until a workload's `spec.replicas` equals `replicas`, whether or not its pods are Ready.
     pub(crate) async fn wait_wanted(&self, kind: &str, name: &str, replicas: u32) {
+        self.wait_wanted_within(kind, name, replicas, DEADLINE).await;
+    }
+
+    /// Waits like [`Self::wait_wanted`], for a change that a rule delays beyond the usual deadline.
+    pub(crate) async fn wait_wanted_within(&self, kind: &str, name: &str, replicas: u32, deadline: Duration) {
         eventually(
             &format!("{kind} {name} has spec.replicas {replicas}"),
-            DEADLINE,
+            deadline,
             || async {
                 let desired = self.replicas(kind, name).await;
                 (desired == replicas).then_some(()).ok_or(format!("{desired}"))

@@ -1,6 +1,5 @@
 //! GitOps tools that own `spec.replicas` by server-side apply.
 
-use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::{Value, json};
 
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
@@ -105,10 +104,7 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
             .await;
     }
     // The operator waits a minute before it restores the minimum. After that, the message still names the owner.
-    eventually_slowly("the minimum is restored", DEADLINE * 2, || async {
-        env.replicas("Deployment", "web").await == 3
-    })
-    .await;
+    env.wait_wanted_within("Deployment", "web", 3, DEADLINE * 2).await;
     operator.wait_evaluations(2).await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "Contended").await,
