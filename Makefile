@@ -347,7 +347,7 @@ $(SEMVER_CHECKS):
 	@echo "building cargo-semver-checks (once, about 10 minutes on two cores)"
 	@$(CARGO) install --locked --quiet --debug --root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
 
-# As a minor release, because the step from 0.2 to 0.3 would otherwise allow every break.
+# As a minor release, because a new minor version before 1.0 would otherwise allow every break.
 .PHONY: semver
 semver: toolchain $(SEMVER_CHECKS) ## Check that code written for the previous release's autoscaler-api and autoscaler-core still compiles
 	@$(FETCH_PREVIOUS)

@@ -56,8 +56,8 @@ image: buildah image-context ## Build the image, and dist/image.tar for nodes th
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
 
-# The release that an upgrade starts from: 0.2.0.
-PREVIOUS := 633ce206cfdfbc98e39f54f7409ef8001ae27d9e
+# The release that an upgrade starts from: 0.3.0.
+PREVIOUS := 7df6e5d14de61cfb0db97868bea0d8898c76a2ce
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 # A shallow clone lacks the commit.
 FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
