@@ -180,7 +180,12 @@ pub(crate) fn cpu_time() -> Duration {
 }
 
 fn boot_time() -> BootTime {
-    BootTime(read(ClockId::Boottime))
+    #[cfg(target_os = "linux")]
+    let clock = ClockId::Boottime;
+    // macOS has no `CLOCK_BOOTTIME`, but its monotonic clock keeps running while the machine sleeps.
+    #[cfg(not(target_os = "linux"))]
+    let clock = ClockId::Monotonic;
+    BootTime(read(clock))
 }
 
 fn read(clock: ClockId) -> Duration {

@@ -17,7 +17,10 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, stream};
+#[cfg(unix)]
 use tokio::signal::unix::{SignalKind, signal};
+#[cfg(windows)]
+use tokio::signal::windows::{ctrl_break, ctrl_c};
 use tokio::task::spawn_blocking;
 
 pub(super) use self::prices::Prices;
@@ -79,8 +82,10 @@ pub(super) async fn run(
 
 /// Returns a row for each autoscaler. After an interrupt, returns those whose data had arrived.
 async fn rows(replayer: &Replayer<'_>, workloads: &Workloads<'_>, selected: &[&Manifest]) -> Result<Vec<Row>> {
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
+    #[cfg(unix)]
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    #[cfg(windows)]
+    let (mut interrupt, mut terminate) = (ctrl_c()?, ctrl_break()?);
     let stop = async {
         tokio::select! {
             _ = interrupt.recv() => {}

@@ -43,6 +43,7 @@ const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_PROBES: u32 = 3;
 
 /// The `TCP_USER_TIMEOUT`: the connection is closed if sent data stays unacknowledged for this long.
+#[cfg(target_os = "linux")]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An error in creating the API server client.

@@ -2,8 +2,10 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
+#[cfg(unix)]
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::time::SystemTime;
 
 /// The maximum file size, which is larger than any CA bundle. A larger file means a wrong path, such as `/dev/zero`.
 const LARGEST_FILE: u64 = 4 << 20;
@@ -12,10 +14,11 @@ const LARGEST_FILE: u64 = 4 << 20;
 /// swapping a symbolic link, which changes the inode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
-    device: u64,
-    inode: u64,
     size: u64,
-    modified: (i64, i64),
+    modified: Option<SystemTime>,
+    #[cfg(unix)]
+    device_and_inode: (u64, u64),
+    #[cfg(unix)]
     changed: (i64, i64),
 }
 
@@ -24,10 +27,11 @@ impl Stamp {
     pub(super) fn new(path: &Path) -> Option<Self> {
         let metadata = fs::metadata(path).ok()?;
         Some(Self {
-            device: metadata.dev(),
-            inode: metadata.ino(),
-            size: metadata.size(),
-            modified: (metadata.mtime(), metadata.mtime_nsec()),
+            size: metadata.len(),
+            modified: metadata.modified().ok(),
+            #[cfg(unix)]
+            device_and_inode: (metadata.dev(), metadata.ino()),
+            #[cfg(unix)]
             changed: (metadata.ctime(), metadata.ctime_nsec()),
         })
     }
