@@ -16,7 +16,17 @@ async fn r28_autoscaler_whose_write_is_queued_writes_only_its_newest_replica_cou
     let env = &gated.env;
     env.set_load(200.0).await;
     join_all(names.iter().map(|name| env.create_workload("StatefulSet", name, 1))).await;
-    join_all(names.iter().map(|name| env.autoscale(name, "StatefulSet", name, ""))).await;
+    // The operator samples its queue once a second. Autoscalers that leave the queue once a second, to evaluate, could
+    // be absent from every sample.
+    let spec = env
+        .default_spec("")
+        .replace("intervalSeconds: 1\n", "intervalSeconds: 3\n");
+    join_all(
+        names
+            .iter()
+            .map(|name| env.apply_autoscaler(name, "StatefulSet", name, &spec)),
+    )
+    .await;
     let mark = env.mark();
     let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
     // Every slot holds a write at the gate. The operator logs the overload once, with the queue lengths as fields.
