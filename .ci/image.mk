@@ -26,7 +26,7 @@ $(BUILT)/no_randomness.so: $(CI_DIR)/no_randomness.c
 
 .PHONY: static
 static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static binary (the first build takes minutes; STATIC_PACKAGE=kubectl-mas for the plugin)
-	@test "$$(uname -s)" = Linux || { echo "the image can be built only on Linux" >&2; exit 1; }
+	@test "$$(uname -s)" = Linux || { echo "this target needs Linux: use make docker-build" >&2; exit 1; }
 	@test -d "$$(rustc --print sysroot)/lib/rustlib/$(RUST_TARGET)" || rustup target add $(RUST_TARGET)
 	LD_PRELOAD=$(abspath $(BUILT))/no_randomness.so $(CC_OF_TARGET)=$${$(CC_OF_TARGET):-$(or $(CROSS_CC),cc)} \
 		RUSTFLAGS="$(strip $(REMAP) $(addprefix -Clinker=,$(CROSS_CC)))" METRIC_AUTOSCALER_COMMIT=$(COMMIT) \
@@ -35,7 +35,7 @@ static: toolchain $(BUILT)/no_randomness.so ## Build the operator as one static 
 # The vfs driver needs no kernel support, and chroot isolation needs no privileges. The build only copies two files.
 BUILDAH ?= buildah --storage-driver vfs
 BUILD_IMAGE = $(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
-	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT) --file Dockerfile
+	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT)
 CONTEXT := dist/image
 MAX_IMAGE_BYTES := $(shell echo $$((28 << 20)))
 
@@ -44,17 +44,49 @@ buildah:
 	@command -v $(firstword $(BUILDAH)) >/dev/null || { echo "buildah is missing: apt-get install buildah (Debian, Ubuntu) or dnf install buildah (Fedora)" >&2; exit 1; }
 
 .PHONY: image-context
-image-context: static ## Write the Dockerfile's build context to dist/image, for use with another builder
+image-context: static ## Write the binary and a Dockerfile that needs no base image to dist/image, for any builder
 	@rm -rf $(CONTEXT) && mkdir -p $(CONTEXT)
 	@install -m 0755 $(STATIC_BINARY) $(CONTEXT)/ && install -m 0644 LICENSE $(CONTEXT)/
+	@sed -n '/^FROM scratch/,$$p' Dockerfile | sed 's|--from=build /image/|LICENSE metric-autoscaler|' >$(CONTEXT)/Dockerfile
 	@test $$(stat -c %s $(CONTEXT)/metric-autoscaler) -le $(MAX_IMAGE_BYTES) || { echo "the image would be larger than $(MAX_IMAGE_BYTES) bytes" >&2; exit 1; }
 
 .PHONY: image
-image: buildah image-context ## Build the image, and dist/image.tar for nodes that reach no registry (IMG=name:tag)
+image: buildah image-context ## Build the image with this machine's Rust and buildah, and save it as dist/image.tar (IMG=name:tag)
 	$(BUILD_IMAGE) --tag $(IMG) $(CONTEXT)
 	@rm -f dist/image.tar
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
+
+# The Dockerfile's base image in the tests, which reach no registry.
+STAND_IN := $(CACHE)/tools/rust-stand-in-$(shell sed -n 's/^channel = "\(.*\)"/\1/p' rust-toolchain.toml)
+
+$(STAND_IN):
+	@$(call packages,buildah debootstrap,buildah debootstrap)
+	@rm -rf $@.new && mkdir -p $@.new && $(CI_DIR)/rust-stand-in $@.new/root
+	@printf '%s\n' 'FROM scratch' 'COPY root /' \
+		'ENV RUSTUP_HOME=/usr/local/rustup CARGO_HOME=/usr/local/cargo PATH=/usr/local/cargo/bin:/usr/sbin:/usr/bin' >$@.new/Dockerfile
+	@$(BUILDAH) bud --quiet --isolation chroot --tag oci:$@.new/image $@.new >/dev/null
+	@mv $@.new/image $@ && rm -rf $@.new
+
+ARCHITECTURE ?= $(NATIVE)
+DOCKERFILE_IMG = localhost/metric-autoscaler:dockerfile
+
+.PHONY: dockerfile-image
+dockerfile-image: $(STAND_IN)
+	@$(MAKE) --no-print-directory docker-build CONTAINER_TOOL='$(BUILDAH)' IMG=$(DOCKERFILE_IMG) \
+		BUILD_FLAGS="--isolation chroot --platform linux/$(ARCHITECTURE) --build-arg RUST_IMAGE=$$($(BUILDAH) pull --quiet oci:$(STAND_IN))"
+	@mkdir -p dist && rm -f dist/dockerfile.tar
+	@$(BUILDAH) push --quiet $(DOCKERFILE_IMG) oci-archive:dist/dockerfile.tar:$(DOCKERFILE_IMG)
+
+.PHONY: test-dockerfile
+test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in base image, and run the binary (needs root)
+	@$(call packages,qemu-aarch64 qemu-x86_64,qemu-user)
+	@$(foreach architecture,$(ARCHITECTURES), \
+	$(MAKE) --no-print-directory dockerfile-image ARCHITECTURE=$(architecture); \
+	container=$$($(BUILDAH) from --pull-never $(DOCKERFILE_IMG)); \
+	test "$$($(BUILDAH) inspect --format '{{.OCIv1.Architecture}}' $$container)" = $(architecture); \
+	qemu-$(MACHINE_$(architecture)) $$($(BUILDAH) mount $$container)/metric-autoscaler --version; \
+	$(BUILDAH) rm $$container >/dev/null;)
 
 # The release that an upgrade starts from: 0.3.0.
 PREVIOUS := 7df6e5d14de61cfb0db97868bea0d8898c76a2ce
@@ -81,7 +113,7 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 .PHONY: test-takeover
 test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## Test an upgrade from the previous release in the middle of a leave
 	PREVIOUS_OPERATOR=$(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler \
-		$(CARGO) test --locked --workspace --test apiserver -- membership::previous
+		$(SUITE) membership::previous
 
 .PHONY: image-reproducible
 image-reproducible: image ## Rebuild the image in a second clone, and compare the digests
@@ -96,13 +128,10 @@ push: buildah ## Push the built image, and print its digest (IMG=registry/name:t
 	$(BUILDAH) push --digestfile dist/pushed.digest $(IMG)
 	@echo "$(IMG) is $$(cat dist/pushed.digest)"
 
-KUBECTL ?= kubectl
-
 .PHONY: install-yaml
-install-yaml: ## Render config/default into dist/install.yaml (IMG=registry/name:tag)
-	@command -v $(KUBECTL) >/dev/null || { echo "kubectl is missing: install it, or set KUBECTL to its path" >&2; exit 1; }
+install-yaml: kubectl ## Render config/default into dist/install.yaml (IMG=registry/name:tag)
 	@mkdir -p dist
-	@$(KUBECTL) kustomize config/default | sed -E 's|^( +image: ).*|\1$(IMG)|' >dist/install.yaml.new
+	@$(MANIFESTS) >dist/install.yaml.new
 	@test "$$(grep -c '^ *image: ' dist/install.yaml.new)" = 1 || { echo "config/default must contain exactly one image" >&2; exit 1; }
 	@mv dist/install.yaml.new dist/install.yaml
 	@echo "dist/install.yaml installs $(IMG)"

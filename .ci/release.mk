@@ -52,9 +52,11 @@ compiler-%:
 # Uses a separate image store, so that the index contains nothing from an earlier build. With REGISTRY, every
 # architecture must build.
 .PHONY: release-index
-release-index: BUILDAH += --root $(WORK)/images
+release-index: BUILDAH += --root $(WORK)/images --runroot $(WORK)/run
 release-index:
 	@$(call packages,buildah skopeo,buildah skopeo)
+	@# The layers of the last build are read-only.
+	@test ! -d $(WORK) || chmod -R u+w $(WORK)
 	@rm -rf $(WORK) $(INDEX) && mkdir -p $(WORK) dist
 	@built=; $(foreach architecture,$(ARCHITECTURES), \
 	if $(MAKE) --no-print-directory compiler-$(architecture); then \
@@ -100,10 +102,10 @@ test-release: binaries ## Smoke-test each operator and plugin binary of `make re
 	sed 's|/metric-autoscaler "|/kubectl-mas "|' bin/$(architecture) >plugins/$(architecture);) \
 	chmod +x bin/* plugins/*; cd $(CURDIR); for plugin in $$elsewhere/plugins/*; do \
 		echo "$${plugin##*/}: $$($$plugin --version)"; \
-		TESTED_PLUGIN=$$plugin $(CARGO) test --locked --quiet --workspace --test apiserver -- plugin::replay::; done; \
+		TESTED_PLUGIN=$$plugin $(SUITE) --quiet plugin::replay::; done; \
 	for operator in $$elsewhere/bin/*; do \
 		echo "$${operator##*/}: $$($$operator --version)"; \
-		TESTED_OPERATOR=$$operator $(CARGO) test --locked --quiet --workspace --test apiserver -- --test-threads 3 scaling::; done
+		TESTED_OPERATOR=$$operator $(SUITE) --quiet --test-threads 3 scaling::; done
 
 .PHONY: publish
 publish: tool-helm ## Push the image and the chart of `make release` (the same REGISTRY=...)

@@ -16,7 +16,7 @@ spec:
       labels: {app.kubernetes.io/name: metric-autoscaler}
     spec:
       serviceAccountName: metric-autoscaler
-      # For an image of `make image`, add kubernetes.io/arch: it has one architecture.
+      # If the nodes have several architectures and your image has one, add kubernetes.io/arch.
       nodeSelector: {kubernetes.io/os: linux}
       automountServiceAccountToken: false
       # The image sets the user. OpenShift assigns a range of users to each namespace, and rejects a pod that names

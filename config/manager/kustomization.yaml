@@ -9,7 +9,7 @@ resources:
 configMapGenerator:
 - name: metric-autoscaler-source
   envs: [source.env]
-# The name of the image that `make image` builds. Replace it with the name in your registry.
+# The name of the image that `make docker-build` builds. Replace it with the name in your registry.
 images:
 - name: localhost/metric-autoscaler
   newTag: 0.4.0

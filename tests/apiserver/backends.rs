@@ -147,6 +147,7 @@ const fn verdict(passed: bool) -> &'static str {
 /// To run only some combinations of situation and backend, set `BACKENDS_FILTER` to parts of their names, such as
 /// `lost:: zero::or_vector_zero/Thanos`.
 #[tokio::test]
+#[ignore = "needs Thanos and other backends: make test-backends"]
 async fn operator_passes_every_test_situation_on_every_metrics_backend() {
     let filter = std::env::var("BACKENDS_FILTER").unwrap_or_default();
     let is_selected = |name: String| filter.split(' ').any(|part| name.contains(part));

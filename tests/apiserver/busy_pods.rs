@@ -74,6 +74,7 @@ async fn r34_stateful_set_stops_at_its_highest_busy_ordinal_without_a_permission
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_least_busy_pods_go_when_the_wait_ends_and_a_restart_does_not_prolong_it() {
     let workers = Workers::deployment("busy-overdue", &[5, 1, 9, 2]).await;
     let env = &workers.env;
@@ -100,6 +101,7 @@ async fn r34_least_busy_pods_go_when_the_wait_ends_and_a_restart_does_not_prolon
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_failing_query_blocks_only_scaling_down() {
     let workers = Workers::deployment("busy-failing", &[1, 0, 0]).await;
     let env = &workers.env;
@@ -122,6 +124,7 @@ async fn r34_failing_query_blocks_only_scaling_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_status_says_what_to_grant_before_a_scale_down_needs_it() {
     let env = TestEnv::new("busy-forbidden").await;
     env.rights_are_missing();
@@ -163,6 +166,7 @@ async fn r34_dry_run_names_the_pods_and_patches_none() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_time_in_a_dry_run_does_not_count_as_waiting() {
     let workers = Workers::deployment("busy-activated", &[1, 1]).await;
     let env = &workers.env;
@@ -180,6 +184,7 @@ async fn r34_time_in_a_dry_run_does_not_count_as_waiting() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_busy_pod_delays_the_step_to_zero() {
     let workers = Workers::deployment("busy-zero", &[0, 1, 0]).await;
     let env = &workers.env;

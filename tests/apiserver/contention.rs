@@ -1,15 +1,24 @@
 //! Another tool repeatedly reverts the replica count that the operator sets (R22).
 
-use std::time::Duration;
-
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use crate::test_env::{TestEnv, assert_mentions};
 
+/// Moves every time in a stored history, which is `@` and 13 digits of milliseconds, a minute into the past.
+fn a_minute_earlier(history: &str) -> String {
+    let mut parts: Vec<_> = history.split('@').map(str::to_owned).collect();
+    for part in &mut parts[1..] {
+        let (time, rest) = part.split_at(13);
+        *part = format!("{}{rest}", time.parse::<i64>().unwrap() - 60_000);
+    }
+    parts.join("@")
+}
+
 /// A user repeatedly scales the target below `minReplicas`. The operator's last change was reverted in less than a
 /// minute, so it waits one minute before it restores `minReplicas` again.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     let env = TestEnv::new("minimum").await;
     env.set_load(300.0).await;
@@ -23,15 +32,17 @@ async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     }
     let message = env.wait_summary("web", "Ready", "False", "Contended").await;
     assert_mentions(&message, &["minReplicas", "2", "restored"]);
-    // Stay in `DryRun` for more than that minute. A dry run must not write, even when the correction is due.
+    // Let that minute pass in `DryRun`. A dry run must not write, even when the correction is due.
     env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
-    for _ in 0..2 {
-        operator.wait_evaluations(35).await;
-    }
+    let operator = env
+        .restart_with_status(operator, "web", |status| {
+            status.history = status.history.as_deref().map(a_minute_earlier);
+        })
+        .await;
+    operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("Deployment", "web").await, 1);
     env.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    env.wait_wanted_within("Deployment", "web", 2, Duration::from_mins(4))
-        .await;
+    env.wait_wanted("Deployment", "web", 2).await;
     let status = env.wait_status("web", "the correction is reported", |status| {
         (status.current_replicas == Some(2)).then(|| status.clone())
     });

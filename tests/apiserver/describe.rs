@@ -82,6 +82,7 @@ async fn describe_shows_the_metric_and_no_limit_under_steady_load() {
 
 /// The events must be in chronological order even if they occur within the same second.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn events_are_listed_in_chronological_order() {
     let env = TestEnv::new("order").await;
     let _operator = settled(&env, "").await;
@@ -135,6 +136,7 @@ async fn describe_shows_which_metric_blocks_scale_down_and_since_when() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn describe_shows_since_when_the_source_is_unavailable() {
     let env = TestEnv::new("down").await;
     let _operator = settled(&env, "").await;

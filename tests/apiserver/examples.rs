@@ -178,6 +178,7 @@ async fn vernemq_example_reads_the_publish_rate() {
 
 /// Two pods each report a load of 32.954, which scales the Deployment to 4 replicas.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn fake_load_example_scales_with_both_types_of_target_value() {
     let example = Example::apply("fake-load").await;
     example.scale("Deployment", "metrics-app", 2).await;
@@ -209,6 +210,7 @@ async fn fake_load_example_scales_with_both_types_of_target_value() {
 
 /// The metric also has series for the whole load balancer and for another listener. The query must exclude both.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn load_balancer_example_scales_on_the_bytes_of_one_listener() {
     const METRIC: &str = "huaweicloud_sys_elb_m7_in_Bps";
     let example = Example::apply("load-balancer-bytes").await;
@@ -245,6 +247,7 @@ async fn load_balancer_example_scales_on_the_bytes_of_one_listener() {
 
 /// The pods in this test do not run etcd, so only the query is checked. `membership/etcd.rs` tests the scaling.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn etcd_example_reads_the_sent_bytes() {
     const METRIC: &str = "etcd_network_client_grpc_sent_bytes_total";
     let example = Example::apply("etcd").await;
@@ -275,6 +278,7 @@ async fn etcd_example_reads_the_sent_bytes() {
 
 /// The pods in this test do not run RabbitMQ, so only the query is checked. `membership/rabbitmq.rs` tests the scaling.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn rabbitmq_example_reads_the_received_messages() {
     const METRIC: &str = "rabbitmq_global_messages_received_total";
     let example = Example::apply("rabbitmq").await;
@@ -306,6 +310,7 @@ async fn rabbitmq_example_reads_the_received_messages() {
 /// The ingress controllers also serve other Ingresses, which the query must exclude. One of those has the same name in
 /// another namespace.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn ingress_example_scales_on_the_requests_of_one_ingress() {
     const METRIC: &str = "nginx_ingress_controller_requests";
     const CONTROLLER: &str = "ingress-nginx";
@@ -375,6 +380,7 @@ async fn queue_example_scales_on_arrivals_and_backlog() {
 
 /// `tests/cluster/busy_pods.rs` runs this example and the next with real pods.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn long_jobs_example_scales_on_unfinished_jobs() {
     const METRIC: &str = "queue_unfinished_jobs";
     let example = Example::apply("long-jobs").await;
@@ -408,6 +414,7 @@ async fn long_jobs_example_scales_on_unfinished_jobs() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn llm_example_scales_on_running_and_waiting_requests() {
     const METRIC: &str = "vllm:num_requests_waiting";
     let example = Example::apply("llm-server").await;

@@ -105,6 +105,7 @@ async fn standby_takes_over_when_a_killed_leaders_lease_expires() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn frozen_leader_becomes_a_standby_if_it_resumes_after_its_lease_expired() {
     let env = TestEnv::new("leader").await;
     env.set_load(200.0).await;
@@ -169,6 +170,7 @@ async fn terminated_standby_does_not_touch_the_lease() {
 #[case::erased(Some(json!({"holderIdentity": ""})))]
 #[case::shortened(Some(json!({"leaseDurationSeconds": 1})))]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn leader_repairs_a_deleted_or_edited_lease(#[case] edit: Option<serde_json::Value>) {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&["--lease-duration=60"]).await;
@@ -197,6 +199,7 @@ async fn leader_repairs_a_deleted_or_edited_lease(#[case] edit: Option<serde_jso
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn lease_with_an_unknown_holder_is_taken_only_after_it_expires() {
     let env = TestEnv::new("leader").await;
     let (leader, standby) = env.two(&[]).await;
@@ -229,6 +232,7 @@ enum Failure {
 #[case(Failure::Cut)]
 #[case(Failure::Silent)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn leader_cut_off_from_the_api_server_stops_before_the_standby_takes_over(#[case] failure: Failure) {
     let env = TestEnv::new("leader").await;
     env.set_load(200.0).await;

@@ -56,6 +56,7 @@ async fn r32_members_leave_for_a_scheduled_maximum_below_min_replicas_and_join_a
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn five_members_scale_to_three_and_back_one_at_a_time() {
     let cluster = MemberCluster::new("cycle", 5).await;
     let record = Record::start(&cluster).await;
@@ -96,6 +97,7 @@ async fn five_members_scale_to_three_and_back_one_at_a_time() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
     let cluster = MemberCluster::new("load", 3).await;
     cluster.close_gate().await;
@@ -111,6 +113,7 @@ async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_drain() {
     let cluster = MemberCluster::with_kept_claims("person", 3).await;
     let _operator = cluster.env.operator().await;
@@ -142,6 +145,7 @@ async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn missing_permission_is_reported_with_the_binding_that_grants_it() {
     let cluster = MemberCluster::without_permissions("right", 3).await;
     let _operator = cluster.env.operator().await;

@@ -26,6 +26,7 @@ async fn wait_mode(env: &TestEnv, mode: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r38_guides_override_gives_replicas_under_a_scheduled_maximum_until_it_expires() {
     let env = TestEnv::new("override").await;
     env.workload("Deployment", "web", 1).await;
@@ -113,6 +114,7 @@ async fn r38_mode_column_shows_the_operators_limit_even_if_the_target_is_missing
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn plugin_says_that_no_operator_is_running_or_that_it_may_not_check() {
     let env = TestEnv::new("no-leader").await;
     env.set_load(100.0).await;

@@ -7,6 +7,7 @@ use crate::test_env::TestEnv;
 /// The policy's period equals the interval, as with the defaults. The autoscalers have different queries, so their
 /// second evaluations come at different times after the first.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r19_policy_with_the_period_of_the_interval_doubles_the_replicas_at_every_evaluation() {
     let env = TestEnv::new("pace").await;
     let names = ["a", "b", "c", "d", "e", "f"];

@@ -4,11 +4,14 @@ mod owners;
 mod watches;
 
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
+use futures::future::join_all;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Api;
-use kube::api::{ListParams, PostParams};
+use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use rstest::rstest;
+use serde_json::json;
 
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
@@ -47,6 +50,17 @@ pub(crate) async fn pods(env: &TestEnv, app: &str, count: usize) -> Vec<String> 
         }
     })
     .await
+}
+
+/// Makes the pods an hour old, because a pod counts as at the target value until it has been Ready for a minute.
+async fn backdate(env: &TestEnv, pods: &[String]) {
+    let api: Api<Pod> = Api::namespaced(env.client.clone(), &env.namespace);
+    let since = Timestamp::now() - SignedDuration::from_hours(1);
+    let status = json!({"startTime": since, "conditions": [{"type": "Ready", "lastTransitionTime": since}]});
+    let patch = Patch::Strategic(json!({"status": status}));
+    for pod in pods {
+        api.patch_status(pod, &PatchParams::default(), &patch).await.unwrap();
+    }
 }
 
 /// Creates a pod named `stranger` with the app's labels. It has another controller, so the workload does not adopt it.
@@ -105,7 +119,7 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
             .set(&format!("{LOAD}{{namespace=\"elsewhere\",pod=\"{pod}\"}}"), 9_000.0);
         set(&env, &pod, 200.0).await;
     }
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     // The per-pod load does not rise when pods are removed, so two pods at 40 would scale to one without this minimum.
     let spec = TestEnv::spec_of("load", &format!("query: {LOAD}, perPod: {{}}"));
     let spec = spec.replacen("minReplicas: 1", "minReplicas: 2", 1);
@@ -116,10 +130,11 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
         &["load"],
     );
 
-    for pod in own_pods(&env, "web", 4).await {
-        set(&env, &pod, 40.0).await;
-    }
-    // The new pods count as at the target value until they have been Ready for a minute, so the deadline is longer.
+    let pods = own_pods(&env, "web", 4).await;
+    backdate(&env, &pods).await;
+    operator.wait_evaluations(2).await;
+    join_all(pods.iter().map(|pod| set(&env, pod, 40.0))).await;
+    // If one scrape has seen only some of the new values, a second scale-down waits a minute for new samples.
     env.wait_wanted_within(kind, "web", 2, DEADLINE * 3).await;
     env.wait_replicas(kind, "web", 2).await;
     env.wait_status("web", "the average of the remaining pods", |status| {
@@ -187,14 +202,15 @@ async fn r10_pods_younger_than_the_lookback_block_a_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() {
     let env = TestEnv::new("pods").await;
     env.workload("StatefulSet", "web", 4).await;
-    for pod in pods(&env, "web", 4).await {
-        set(&env, &pod, 40.0).await;
-    }
+    let pods = pods(&env, "web", 4).await;
+    backdate(&env, &pods).await;
+    join_all(pods.iter().map(|pod| set(&env, pod, 40.0))).await;
     let _operator = env.operator().await;
-    // The first scale-down removes one or two pods. The remaining pods still read 40, which calls for another one.
+    // The first scale-down removes two pods. The remaining pods still read 40, which calls for another one.
     autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
     let (message, until) = eventually_slowly("the first scale-down has happened", DEADLINE * 2, || async {
         let status = env.status("web").await;
@@ -209,6 +225,6 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     .await;
     assert_mentions(&message, &["load"]);
     assert!(until.is_some());
-    assert!((2..4).contains(&env.replicas("StatefulSet", "web").await));
-    env.wait_wanted_within("StatefulSet", "web", 1, DEADLINE * 3).await;
+    // The scenarios in `per-pod/pods.scale` show that the wait ends.
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }

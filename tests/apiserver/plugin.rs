@@ -147,7 +147,7 @@ pub(crate) fn autoscalers(text: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_each_sample_manifest_converts_to_a_valid_object_or_reports_why_not() {
     let env = TestEnv::new("convert").await;
     for (folder, at_least) in [("hpa", 36), ("keda", 18)] {

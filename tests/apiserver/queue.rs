@@ -105,6 +105,7 @@ async fn r39_backlog_that_only_the_workers_export_keeps_the_last_replica() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_scale_down_of_a_queue_spares_its_busy_pods() {
     let workers = Workers::deployment("queue-busy", &[0, 1, 0, 1]).await;
     let env = &workers.env;
@@ -134,6 +135,7 @@ async fn r39_scale_down_of_a_queue_spares_its_busy_pods() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_queue_is_limited_by_a_cap_and_by_schedules() {
     let env = started("queue-limits", 1, 840.0, 1.0).await;
     let _operator = autoscale(&env, json!({"maxReplicasFrom": {"query": "vector(5)"}})).await;
@@ -155,6 +157,7 @@ async fn r39_queue_is_limited_by_a_cap_and_by_schedules() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_rollout_blocks_only_the_scale_down_of_a_queue() {
     let env = started("queue-rollout", 4, 0.0, 4.0).await;
     let _operator = autoscale(&env, json!({})).await;
@@ -171,6 +174,7 @@ async fn r39_rollout_blocks_only_the_scale_down_of_a_queue() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fallback() {
     let env = started("queue-lost", 4, 0.0, 4.0).await;
     let operator = autoscale(&env, json!({"fallback": {"minReplicas": 8, "afterSeconds": 2}})).await;
@@ -191,6 +195,7 @@ async fn r39_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fa
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_worker_that_is_not_scraped_counts_as_fully_loaded() {
     let workers = Workers::deployment("queue-unscraped", &[0; 4]).await;
     let env = &workers.env;
@@ -217,6 +222,7 @@ async fn r39_worker_that_is_not_scraped_counts_as_fully_loaded() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_late_arrivals_count_in_full() {
     plane().await;
     let late = (Duration::from_mins(30), Duration::from_mins(2));
@@ -232,6 +238,7 @@ async fn r39_late_arrivals_count_in_full() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r39_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
     plane().await;
     let old = r#"waiting{job="exporter",instance="old:80",pod="exporter-old"}"#;

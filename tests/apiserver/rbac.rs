@@ -135,6 +135,7 @@ async fn operator_gets_no_forbidden_response_if_keda_is_not_installed() {
 
 /// `config/namespaced` has the rules of the `ClusterRole` as a Role.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn namespaced_role_is_enough_for_one_namespace() {
     let env = TestEnv::new("one-namespace").await;
     install_keda(env.plane).await;
@@ -158,6 +159,7 @@ async fn keda_and_denied_requests(env: &TestEnv, mark: Mark) -> Vec<(String, u16
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn missing_permission_to_scale_one_kind_does_not_affect_other_kinds() {
     let env = TestEnv::new("one-kind").await;
     let _operator = env.operator().await;
@@ -194,6 +196,7 @@ async fn reapplying_the_operator_role_changes_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn denied_status_writes_back_off_and_do_not_repeat_events() {
     let env = TestEnv::new("mute").await;
     env.revoke_permissions(&[Right::new(GROUP, "metricautoscalers/status", "patch")])
@@ -224,6 +227,7 @@ async fn denied_status_writes_back_off_and_do_not_repeat_events() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn autoscaler_deleted_while_the_watch_is_down_stops_scaling() {
     let env = TestEnv::new("unseen").await;
     env.set_load(200.0).await;

@@ -26,6 +26,7 @@ const PHASES: [(f64, f64); 4] = [(7.0, 3.5), (10.0, 3.5), (5.0, 7.0), (7.0, 3.5)
 
 #[rstest]
 #[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
 async fn r39_stream_of_short_jobs_is_served_from_zero_through_a_step_and_a_broker_outage(
     #[values(System::Celery, System::Kafka, System::Rq, System::Rabbitmq)] system: System,
 ) {
@@ -80,6 +81,7 @@ async fn outage_holds_the_replicas(pool: &Pool) {
 /// The scale-down window and the idle time are one minute, so that a scale-down meets running jobs.
 #[rstest]
 #[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
 async fn r34_no_long_job_is_interrupted_or_stranded_on_the_way_to_zero(
     #[values(System::Celery, System::Rq)] system: System,
 ) {
@@ -111,6 +113,7 @@ async fn r34_no_long_job_is_interrupted_or_stranded_on_the_way_to_zero(
 }
 
 #[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
 async fn r39_short_jobs_that_never_wait_keep_the_last_replica() {
     let pool = Pool::start(System::Rq, 1).await;
     pool.serve(&[Job::new(0.0, 0.1)]).await;
@@ -127,6 +130,7 @@ async fn r39_short_jobs_that_never_wait_keep_the_last_replica() {
 }
 
 #[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
 async fn converted_kafka_trigger_wakes_without_offsets_and_above_an_activation_threshold_beyond_its_cap() {
     let pool = Pool::start(System::Kafka, 0).await;
     let metadata = json!({"lagThreshold": "2", "activationLagThreshold": "50", "offsetResetPolicy": "earliest"});

@@ -64,6 +64,7 @@ async fn r35_partitions_cap_the_replicas_in_both_directions() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r35_last_cap_survives_a_failing_query_and_a_restart_but_causes_no_scale_down() {
     let env = TestEnv::new("cap-failing").await;
     env.exporter.set("quota", 4.0);
@@ -100,6 +101,7 @@ async fn r35_pending_pods_stop_a_scale_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r35_alert_about_the_database_stops_a_scale_up() {
     let env = with_alert("recipe-overload", "DatabaseOverloaded").await;
     env.exporter.set(WEB_REPLICAS, 3.0);
@@ -112,6 +114,7 @@ async fn r35_alert_about_the_database_stops_a_scale_up() {
 
 /// The reason is the one on which `MetricAutoscalerScaleDownBlocked` fires.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn alert_about_an_outage_blocks_only_scaling_down() {
     let env = with_alert("recipe-hold", "Outage").await;
     let operator = start(&env, &marked("recipe-hold"), 4).await;
@@ -186,6 +189,7 @@ async fn kafka_node_pool_changes_by_one_broker_and_then_waits() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn last_weeks_load_keeps_seven_of_ten_replicas_in_an_outage_and_is_ignored_without_history() {
     let (week, hour) = (Duration::from_hours(7 * 24), Duration::from_hours(1));
     let last_week = (week + hour, week.saturating_sub(hour));
@@ -213,6 +217,7 @@ async fn last_weeks_load_keeps_seven_of_ten_replicas_in_an_outage_and_is_ignored
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn custom_resource_scales_once_its_crd_is_patched() {
     let env = TestEnv::new("recipe-subresource").await;
     let size = json!({"type": "object", "properties": {"size": {"type": "integer"}}});

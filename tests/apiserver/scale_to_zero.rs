@@ -61,6 +61,7 @@ async fn r25_target_at_zero_wakes_only_if_the_autoscaler_scaled_it_to_zero() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r25_target_still_wakes_if_the_operator_crashed_while_scaling_it_to_zero() {
     let env = TestEnv::new("sleep-crash").await;
     env.idle("Deployment", 1, &env.load()).await;
@@ -91,6 +92,7 @@ async fn r25_new_autoscaler_treats_a_target_with_zero_replicas_as_asleep() {
 #[case::at_zero_before(0)]
 #[case::scaled_to_zero_during_the_conflict(1)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r25_operator_wakes_a_target_that_keda_had_scaled_to_zero(#[case] replicas: u32) {
     let env = TestEnv::new("sleep-keda").await;
     install_keda(env.plane).await;
@@ -113,6 +115,7 @@ async fn r25_operator_wakes_a_target_that_keda_had_scaled_to_zero(#[case] replic
 #[case::sum_works_without_own_series("pod", "QUEUE + (OWN or vector(0))", true)]
 #[case::schedule("pod", "hour() > bool 24", true)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r25_target_is_not_scaled_to_zero_if_its_query_depends_on_its_own_pods(
     #[case] label: &str,
     #[case] query: &str,

@@ -18,6 +18,7 @@ pub(crate) fn schedule(name: &str, field: &str, replicas: u32, hours: i64) -> Va
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r32_target_on_cpu_alone_is_off_during_a_schedule_and_returns_after_a_restart() {
     let env = TestEnv::new("schedule-off").await;
     env.workload("Deployment", "web", 3).await;
@@ -50,6 +51,7 @@ async fn r32_target_on_cpu_alone_is_off_during_a_schedule_and_returns_after_a_re
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r32_metrics_go_on_scaling_while_a_time_zone_or_a_time_is_wrong() {
     let env = TestEnv::new("schedule-wrong").await;
     env.set_load(200.0).await;

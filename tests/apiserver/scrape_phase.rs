@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::test_env::{DEADLINE, TestEnv};
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r37_evaluations_follow_the_scrape_and_unchecked_queries_cause_no_lookup() {
     let options = PrometheusOptions::default().with_scrape_interval(Duration::from_secs(5));
     let env = TestEnv::with_prometheus("phase", options).await;

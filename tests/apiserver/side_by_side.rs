@@ -66,6 +66,7 @@ fn seed() -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Kubernetes 1.36: make test-side-by-side"]
 async fn operator_and_hpa_settle_at_the_same_replica_counts() {
     let ends = Box::pin(live_pairs::run(seed())).await;
     for end in &ends {
@@ -81,6 +82,7 @@ async fn operator_and_hpa_settle_at_the_same_replica_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Kubernetes 1.36: make test-side-by-side"]
 async fn every_difference_from_the_hpa_is_a_documented_rule() {
     let seed = seed();
     println!("seed {seed} ({SEED} sets it)");

@@ -109,6 +109,7 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
 
 /// A missing result is probed at every evaluation, even if the replica count is steady.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_missing_result_reads_the_last_six_hours_only_once_in_five_minutes() {
     let env = TestEnv::new("missing-cost").await;
     env.workload("Deployment", "web", 1).await;

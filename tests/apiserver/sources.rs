@@ -160,6 +160,7 @@ async fn r27_hanging_source_does_not_block_other_sources() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r27_changing_the_source_makes_the_history_uncertain() {
     let env = TestEnv::new("sources-change").await;
     let url = env.proxy.url();

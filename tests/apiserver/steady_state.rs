@@ -23,6 +23,7 @@ fn with_longer_interval(spec: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn constant_metric_causes_no_api_requests_except_lease_renewals() {
     let env = TestEnv::new("constant").await;
     env.set_load(300.0).await;
@@ -50,6 +51,7 @@ async fn constant_metric_causes_no_api_requests_except_lease_renewals() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
     const WINDOW: u64 = 60;
     let env = TestEnv::new("noise").await;
@@ -91,6 +93,7 @@ async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscalers() {
     let env = TestEnv::new("many").await;
     env.set_load(100.0).await;
@@ -127,6 +130,7 @@ async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscale
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn rapid_edits_are_evaluated_at_most_once_per_min_interval() {
     const ALLOWED: u64 = 20;
     const EDITS: u64 = 20;

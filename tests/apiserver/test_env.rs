@@ -269,7 +269,7 @@ impl TestEnv {
 
     /// Runs a guide's commands with bash, in this environment's directory and namespace. Returns their output.
     pub(crate) async fn shell(&self, script: &str) -> String {
-        let [kubectl] = Versions::default().locate_all([Program::Kubectl]).await.unwrap();
+        let kubectl = Versions::default().locate(Program::Kubectl).unwrap();
         let [kubectl, plugin] = [kubectl, operator_binary()].map(|it| it.parent().unwrap().display().to_string());
         let prelude = format!(
             "export PATH={kubectl}:{plugin}:$PATH KUBECONFIG=$PWD/admin.kubeconfig NS={}
@@ -305,6 +305,26 @@ impl TestEnv {
     pub(crate) async fn replicas(&self, kind: &str, name: &str) -> u32 {
         let scale: Scale = self.api(kind).get_scale(name).await.unwrap();
         u32::try_from(scale.spec.unwrap_or_default().replicas.unwrap_or(0)).unwrap()
+    }
+
+    /// Stops the operator, edits the stored status, and starts another operator. A test that moves a stored time into
+    /// the past need not wait out one of the product's fixed delays.
+    pub(crate) async fn restart_with_status(
+        &self,
+        operator: Operator,
+        name: &str,
+        edit: impl FnOnce(&mut MetricAutoscalerStatus),
+    ) -> Operator {
+        operator.process.terminate(DEADLINE).await.unwrap();
+        let mut status = self.status(name).await;
+        edit(&mut status);
+        let autoscalers: Api<MetricAutoscaler> = Api::namespaced(self.client.clone(), &self.namespace);
+        let patch = Patch::Merge(json!({"status": status}));
+        autoscalers
+            .patch_status(name, &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+        self.operator().await
     }
 
     /// Waits until a workload's `spec.replicas` equals `replicas` and, for built-in kinds, all of its pods are Ready.

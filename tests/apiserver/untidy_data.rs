@@ -42,6 +42,7 @@ async fn replace_exporter(env: &TestEnv, value: f64) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r2a_exporter_that_is_replaced_soon_after_a_scale_up_causes_no_further_one() {
     let env = with_ended_exporter("replaced", 20.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -92,6 +93,7 @@ async fn r2a_doubled_data_in_a_rollout_does_not_raise_the_forecast() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r35_cap_that_is_counted_twice_causes_no_scale_up() {
     let env = with_ended_exporter("cap-doubled", 3.0).await;
     env.workload("Deployment", "web", 1).await;
@@ -137,6 +139,7 @@ fn with_load(
 #[case::ratio_is_high("9 * sum(rate(late_total[5m])) / sum(rate(prompt_total[5m]))", [100.0, 20.0], 10)]
 #[case::ratio_is_low("0.2 * sum(rate(prompt_total[5m])) / sum(rate(late_total[5m]))", [100.0, 100.0], 1)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r2_ratio_of_selectors_with_different_delays_follows_its_true_value(
     #[case] query: &str,
     #[case] load: [f64; 2],

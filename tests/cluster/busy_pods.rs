@@ -27,6 +27,7 @@ const WITHOUT_BUSY_PODS: &str = "- target: {kind: MetricAutoscaler}
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn r34_both_examples_scale_and_jobs_are_interrupted_only_without_busy_pods() {
     with_namespace("busy-pods", async |ns| {
         let installation = ns.installation;

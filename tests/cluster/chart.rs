@@ -36,6 +36,7 @@ fn only(kind: &str, values: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn every_documented_value_changes_the_rendered_chart() {
     let plain = render("").unwrap();
     let blocks = [marked("values-rendered"), marked("values-applied")].concat();
@@ -46,6 +47,7 @@ fn every_documented_value_changes_the_rendered_chart() {
 }
 
 #[rstest]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn managed_prometheus_is_queried_through_a_sidecar(#[values("amazon", "google", "azure")] cloud: &str) {
     let values = std::fs::read_to_string(built(&format!("config/values/{cloud}.yaml"))).unwrap();
     let containers = only("Deployment", &values)["spec"]["template"]["spec"]["containers"].take();
@@ -65,6 +67,7 @@ fn managed_prometheus_is_queried_through_a_sidecar(#[values("amazon", "google", 
 }
 
 #[test]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn header_values_are_rendered_literally() {
     let values =
         r#"prometheus: {headers: {A: 12345678, B: "$(POD_NAME) {{ x }}: 'y' #z"}, parameters: {dedup: false}}"#;
@@ -85,6 +88,7 @@ fn header_values_are_rendered_literally() {
 }
 
 #[test]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn alerts_use_the_configured_runbook_url_and_namespace_label() {
     let values =
         "monitoring: {enabled: true, runbooks: 'https://git.example.com/', namespaceLabel: exported_namespace}";
@@ -94,6 +98,7 @@ fn alerts_use_the_configured_runbook_url_and_namespace_label() {
 }
 
 #[test]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn r34_permission_to_patch_pods_comes_only_with_its_admission_policy() {
     let added = |values: &str| -> Vec<Value> {
         let objects = render(values).unwrap().into_iter();
@@ -127,6 +132,7 @@ fn r34_permission_to_patch_pods_comes_only_with_its_admission_policy() {
 #[case("sources: [{name: a, namespaces: [a]}]", "source a:")]
 #[case("{namespaced: true, members: {guard: true}}", "members.guard")]
 #[case("{namespaced: true, busyPods: {namespaces: ['007']}}", "admission policy")]
+#[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn invalid_values_are_rejected_with_the_cause(#[case] values: &str, #[case] cause: &str) {
     let error = render(values).unwrap_err();
     assert!(error.contains(cause), "{error}");

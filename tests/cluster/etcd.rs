@@ -36,6 +36,7 @@ const SOON: &str = "patches:
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn etcd_scales_from_3_to_5_to_3_without_losing_a_write() {
     with_namespace("etcd", async |ns| {
         bind_membership_role(ns).await;

@@ -15,6 +15,7 @@ pub(crate) const IMAGES: &str = "images:
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn fake_load_example_scales_up_to_the_maximum() {
     with_namespace("example", async |ns| {
         let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(ns, "fake-load", file)));

@@ -11,6 +11,7 @@ use crate::operator::{NAMESPACE, Pod};
 use crate::test_namespace::{OPERATOR, TestNamespace, with_namespace};
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn operator_rollout_neither_loses_nor_repeats_a_scale_up() {
     with_namespace("rollout", async |ns| {
         ns.start_autoscaled_web(1).await;
@@ -28,6 +29,7 @@ async fn operator_rollout_neither_loses_nor_repeats_a_scale_up() {
 }
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn standby_takes_over_when_the_leader_pod_is_deleted() {
     with_namespace("deleted", async |ns| {
         ns.start_autoscaled_web(2).await;
@@ -46,6 +48,7 @@ async fn standby_takes_over_when_the_leader_pod_is_deleted() {
 /// The kubelet restarts the container in the same pod, so the new process has the identity that already holds the
 /// Lease.
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn oom_killed_leader_does_not_repeat_a_scale_write() {
     with_namespace("oom", async |ns| {
         ns.start_autoscaled_web(1).await;
@@ -80,6 +83,7 @@ async fn wait_killed(ns: &TestNamespace, leader: &Pod) {
 
 /// Drains the leader's node. The operator's and the workload's pods are recreated on the other node.
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn operator_keeps_scaling_when_the_leaders_node_is_drained() {
     with_namespace("drain", async |ns| {
         ns.start_autoscaled_web(3).await;
@@ -107,6 +111,7 @@ async fn operator_keeps_scaling_when_the_leaders_node_is_drained() {
 
 /// Kills the Prometheus process, and then moves its pod to the other node.
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn no_scale_down_while_prometheus_is_unavailable() {
     with_namespace("prometheus", async |ns| {
         ns.start_autoscaled_web(4).await;
@@ -168,6 +173,7 @@ async fn scale_prometheus(ns: &TestNamespace, replicas: &str) {
 /// Rotates the API server's signing key, and restarts the kubelets so that they request new tokens at once instead of
 /// within an hour. Then the API server stops trusting the old key.
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn operator_keeps_scaling_after_its_token_is_rotated() {
     with_namespace("token", async |ns| {
         ns.start_autoscaled_web(1).await;

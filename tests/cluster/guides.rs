@@ -27,6 +27,7 @@ fn readme_and_guide_have_the_same_install_command() {
 }
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn commands_in_the_guides_set_up_workloads_that_scale() {
     with_unchecked_namespace("guide", async |ns| {
         ns.installation.cluster.start_first_workload().await.unwrap();
@@ -62,6 +63,7 @@ while True:
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn operator_queries_through_a_sidecar_with_the_values_for_a_cloud() {
     with_unchecked_namespace("sidecar", async |ns| {
         ns.installation.uninstall().await;
@@ -99,6 +101,8 @@ async fn install(ns: &TestNamespace, blocks: &[String], replicas: u32) {
 
 async fn with_kubectl(ns: &TestNamespace) {
     install(ns, &marked("install-kubectl"), 2).await;
+    // The release's manifest has the same objects.
+    run(ns, "kubectl kustomize config/default | diff - dist/install.yaml").await;
     follow(ns, &marked("uninstall-kubectl")).await;
     assert!(ns.get("metricautoscaler", "web").await["status"]["history"].is_string());
     follow(ns, &marked("uninstall-all")).await;

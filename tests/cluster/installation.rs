@@ -24,6 +24,9 @@ pub(crate) const DEADLINE: Duration = Duration::from_mins(5);
 /// The image of the previous release.
 pub(crate) const PREVIOUS: &str = "localhost/metric-autoscaler:previous";
 
+/// The image that the Dockerfile has built from the sources.
+pub(crate) const FROM_DOCKERFILE: &str = "localhost/metric-autoscaler:dockerfile";
+
 /// The release's image archive.
 pub(crate) const INDEX: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".oci.tar");
 pub(crate) const CHART: &str = concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".tgz");
@@ -62,9 +65,10 @@ impl Installation {
         let images = [
             Image::from_archive(PREVIOUS, built("dist/previous/image.tar")),
             Image::from_archive(OPERATOR_IMAGE, built(INDEX)),
+            Image::from_archive(FROM_DOCKERFILE, built("dist/dockerfile.tar")),
             Image::python().unwrap(),
             Image::curl(),
-            etcd().await,
+            etcd(),
         ];
         let cluster = Box::pin(Cluster::start(&images)).await.unwrap();
         let installation = Self {
@@ -223,8 +227,8 @@ fn examples_job(example: &str) -> String {
 }
 
 /// Builds an etcd image from the control plane's binary, at the same path as in the official image.
-async fn etcd() -> Image {
-    let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
+fn etcd() -> Image {
+    let program = Versions::Tested.locate(Program::Etcd).unwrap();
     let target = program.display().to_string();
     Image::from_program("localhost/etcd", program).with_link("/usr/local/bin/etcd", &target)
 }

@@ -36,6 +36,7 @@ const SMALL_AND_SOON: &str = "patches:
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn r26_deployments_scale_on_real_cpu_and_adapter_metrics() {
     with_namespace("metrics", async |ns| {
         let cluster = &ns.installation.cluster;

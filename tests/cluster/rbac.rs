@@ -12,6 +12,7 @@ use crate::test_namespace::{OPERATOR, TestNamespace, with_namespace};
 const KINDS: [&str; 3] = ["Deployment", "ReplicaSet", "StatefulSet"];
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn installed_operator_uses_every_granted_permission_and_needs_no_other() {
     with_namespace("rights", async |ns| {
         install_keda(ns).await;

@@ -27,7 +27,7 @@ exec bash -euo pipefail -c "$3"
 "#;
 
 /// The environment variables that the shell inherits. The others come from `cargo test`, and would trigger a rebuild.
-const KEPT: [&str; 10] = [
+const KEPT: [&str; 11] = [
     "HOME",
     "USER",
     // git needs this to trust a clone that belongs to the user who ran sudo.
@@ -35,6 +35,7 @@ const KEPT: [&str; 10] = [
     "LANG",
     "TMPDIR",
     "CARGO_HOME",
+    "CARGO_INCREMENTAL",
     "RUSTUP_HOME",
     "CARGO_TARGET_DIR",
     "METRICAUTOSCALER_CACHE",

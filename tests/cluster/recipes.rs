@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::test_namespace::with_namespace;
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn recipes_read_the_series_of_a_real_kube_state_metrics() {
     with_namespace("recipes", async |ns| {
         let installation = ns.installation;

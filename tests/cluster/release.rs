@@ -14,6 +14,7 @@ make release publish sign 'ARCHITECTURES=$(NATIVE)' PLUGIN= WORK="$TMPDIR/releas
 "#;
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn commands_in_the_release_notes_verify_and_install_the_release() {
     with_unchecked_namespace("release", async |ns| {
         let maintainer = Reader::new(&ns.installation.cluster, "maintainer");

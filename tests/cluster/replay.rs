@@ -27,6 +27,7 @@ const OTHER_SERVERS: &str = "{apiVersion: v1, kind: Pod, metadata: {name: other,
 {apiVersion: v1, kind: Service, metadata: {name: old-prometheus, namespace: NAMESPACE}, spec: {selector: {app: idle}, ports: [{port: 9090}]}}";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn replay_finds_prometheus_and_reports_every_hpa_without_a_port_forward() {
     with_namespace("replay", async |ns| {
         let (installation, namespace) = (ns.installation, &ns.namespace);

@@ -13,6 +13,7 @@ use crate::test_namespace::with_namespace;
 
 /// Inspects the OCI archive that `make image` builds, by following the digests from its index to its layer.
 #[test]
+#[ignore = "needs the image: make test-cluster"]
 fn image_contains_only_the_binary_and_the_license() {
     let manifest = &index(&in_image("index.json"))["manifests"][0]["digest"];
     let manifest = index(&in_image(&blob(manifest)));
@@ -39,6 +40,7 @@ fn image_contains_only_the_binary_and_the_license() {
 }
 
 #[test]
+#[ignore = "needs the image: make test-cluster"]
 fn sbom_lists_runtime_dependencies_and_no_test_dependencies() {
     let bill = index(&std::fs::read_to_string(built("dist/sbom.cdx.json")).unwrap());
     assert_eq!(
@@ -82,6 +84,7 @@ fn shell(command: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs the image: make test-cluster"]
 async fn both_operator_replicas_run_on_different_nodes_and_are_scraped() {
     with_namespace("shipped", async |ns| {
         let installation = ns.installation;

@@ -10,6 +10,7 @@ use crate::test_namespace::{TestNamespace, with_unchecked_namespace};
 use crate::versions::{install_previous, led_by};
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn specs_and_history_survive_a_switch_to_helm_and_a_rollback() {
     with_unchecked_namespace("upgrade", async |ns| {
         let reader = &ns.installation.reader;
@@ -48,6 +49,7 @@ helm install metric-autoscaler previous/*.tgz -n metric-autoscaler --create-name
 ";
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn chart_upgrade_and_rollback_keep_the_history() {
     with_unchecked_namespace("charts", async |ns| {
         let reader = &ns.installation.reader;

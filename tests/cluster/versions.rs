@@ -10,6 +10,7 @@ use crate::operator::{NAMESPACE, OPERATORS, Pod};
 use crate::test_namespace::{TestNamespace, with_namespace};
 
 #[tokio::test]
+#[ignore = "needs root: make test-cluster"]
 async fn upgrade_and_rollback_cause_no_extra_scaling() {
     with_namespace("versions", async |ns| {
         install_previous(ns, "default").await;

@@ -202,6 +202,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn many_aliases_are_read_but_an_exponential_expansion_is_refused_with_the_limit() {
         let parse = |text: &str| Document { text, line: 1 }.parse::<Value>();
         assert!(parse(&format!("- &a {{b: 1}}\n{}", "- *a\n".repeat(500))).is_ok());

@@ -105,9 +105,7 @@ pub struct Args {
     pub cluster_domain: String,
 
     /// Kubeconfig file. Defaults to the pod's service account. To try the operator on your own machine, forward the
-    /// port of Prometheus, and run `cargo run --release -p metric-autoscaler -- --kubeconfig ~/.kube/config
-    /// --prometheus-url http://localhost:9090 --lease-namespace default`. Do not do this while an operator is installed
-    /// in the cluster, because both would act as the leader.
+    /// port of Prometheus, and run `make install run PROMETHEUS_URL=http://localhost:9090`.
     #[arg(long, env = "KUBECONFIG")]
     pub kubeconfig: Option<PathBuf>,
 

@@ -25,6 +25,7 @@ async fn stop_after_marking(workers: &Workers) -> Operator {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_new_leader_unmarks_a_pod_that_became_busy_after_a_crash() {
     let workers = Workers::deployment("busy-crash", &[0, 0, 1, 1]).await;
     let operator = stop_after_marking(&workers).await;
@@ -38,6 +39,7 @@ async fn r34_new_leader_unmarks_a_pod_that_became_busy_after_a_crash() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_scale_down_waits_for_all_pods_while_two_replica_sets_have_pods() {
     let workers = Workers::deployment("busy-rollout", &[0, 1, 0, 0]).await;
     let env = &workers.env;
@@ -64,6 +66,7 @@ async fn r34_scale_down_waits_for_all_pods_while_two_replica_sets_have_pods() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_other_writers_costs_are_respected_reported_and_restored() {
     let workers = Workers::deployment("busy-writer", &[1, 0, 1]).await;
     let env = &workers.env;
@@ -95,6 +98,7 @@ async fn r34_other_writers_costs_are_respected_reported_and_restored() {
 #[case::dry_run(Some(json!({"mode": "DryRun"})))]
 #[case::field_removed(Some(json!({"busyPods": null, "minReplicas": 4})))]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r34_marks_are_removed_when_the_autoscaler_stops(#[case] edit: Option<Value>) {
     let workers = Workers::deployment("busy-stop", &[0, 0, 1, 1]).await;
     let env = &workers.env;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use autoscaler_testkit::wait::eventually;
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use rstest::rstest;
 
 use crate::test_env::{TestEnv, assert_contains};
@@ -13,6 +14,7 @@ use crate::test_env::{TestEnv, assert_contains};
 #[case("Deployment")]
 #[case("StatefulSet")]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str) {
     let env = TestEnv::new("quota").await;
     env.set_load(500.0).await;
@@ -22,19 +24,19 @@ async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str)
     );
     env.create(&quota).await;
     env.workload(kind, "web", 2).await;
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     env.autoscale("web", kind, "web", "").await;
     env.wait_wanted(kind, "web", 5).await;
-    let status = eventually("the shortage is reported", Duration::from_mins(5), || async {
-        let status = env.status("web").await;
-        let is_reported = status.not_ready_since.is_some();
-        if is_reported {
-            Ok(status)
-        } else {
-            Err(format!("{status:#?}"))
-        }
-    })
-    .await;
+    let since = Some(Time(Timestamp::now() - Duration::from_mins(2)));
+    let _operator = env
+        .restart_with_status(operator, "web", |status| status.not_ready_since = since)
+        .await;
+    let status = env
+        .wait_status("web", "the cause is reported", |status| {
+            status.summary.as_ref()?.contains("cause").then(|| status.clone())
+        })
+        .await;
+    assert!(status.not_ready_since.is_some());
     let summary = status.summary.unwrap();
     assert_contains(&summary, "2 of 5 replicas");
     assert_contains(

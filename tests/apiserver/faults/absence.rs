@@ -12,6 +12,7 @@ use super::workload::{HIGH_LOAD, LOW_LOAD, REPLICAS, SteadyWorkload, metric};
 use crate::test_env::{Operator, TestEnv, assert_mentions};
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r11_one_failing_metric_of_two_blocks_only_scale_down() {
     let workload = SteadyWorkload::shared("pair").await;
     let env = &workload.env;
@@ -106,6 +107,7 @@ async fn assert_counted_as_zero(workload: &SteadyWorkload, class: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_empty_result_is_not_read_as_zero_if_the_source_has_no_up_series() {
     let nothing = json!({"status": "success", "data": {"resultType": "vector", "result": []}});
     let has_up = |query: &str| query.contains("count(up)");
@@ -127,6 +129,7 @@ async fn r4_empty_result_is_not_read_as_zero_if_the_source_has_no_up_series() {
 /// The scrapes of one scrape target fail, for example because of a network policy or a renamed port. The other scrape
 /// targets stay up.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_empty_result_is_not_read_as_zero_while_its_scrape_target_is_down() {
     let load = shop("load", "a");
     let options = PrometheusOptions::default();
@@ -155,6 +158,7 @@ async fn r4_empty_result_is_not_read_as_zero_while_its_scrape_target_is_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_empty_result_is_not_read_as_zero_for_one_lookback_after_an_outage() {
     const LOOK_BACK: Duration = Duration::from_secs(5);
     let (workload, _operator) = begin_with_zero("zero-again", LOOK_BACK, "whenMissing").await;

@@ -56,6 +56,7 @@ async fn r3_prometheus_warning_blocks_only_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r3_partial_response_from_thanos_blocks_only_scale_down() {
     let workload = SteadyWorkload::shared("store").await;
     workload.begin(workload.spec()).await;
@@ -139,6 +140,7 @@ async fn r2_failing_scrape_target_blocks_only_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r2_range_with_too_few_samples_blocks_only_scale_down() {
     // The outage is short enough that older samples are still found, and long enough to leave the range almost empty.
     let outage = (3 * TEN_MINUTES, Duration::from_secs(210));
@@ -159,6 +161,7 @@ async fn r2_range_with_too_few_samples_blocks_only_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r1_failed_probe_blocks_only_scale_down() {
     let workload = SteadyWorkload::shared("blind").await;
     let injected = workload.inject_into_probes(Fault::status(503));
@@ -177,6 +180,7 @@ async fn r1_failed_probe_blocks_only_scale_down() {
 /// If a query has many series, the probe that counts the samples in each range is the first to fail. Only a scale-down
 /// needs the result of that probe.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r2_failure_of_the_probe_that_counts_samples_blocks_only_scale_down() {
     let query = |load: &str| format!("sum(max_over_time({load}[3s]))");
     let workload = SteadyWorkload::shared("unfilled").await.with_query(query);

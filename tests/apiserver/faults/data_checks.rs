@@ -38,6 +38,7 @@ async fn r1_operator_scales_without_probes_if_data_checks_are_disabled() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r2_unscraped_pods_count_as_loaded_replicas_across_a_restart() {
     let env = TestEnv::with_prometheus("estimate", PrometheusOptions::default()).await;
     let scrape = |pod: &str| {
@@ -96,6 +97,7 @@ async fn r4_empty_result_is_not_read_as_zero_while_ready_pods_are_not_scraped() 
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
     let env = TestEnv::with_prometheus("never-seen", PrometheusOptions::default()).await;
     env.workload("Deployment", "web", 1).await;
@@ -112,6 +114,7 @@ async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_or_vector_zero_does_not_count_as_idle_while_a_scrape_fails() {
     let env = TestEnv::with_prometheus("no-countdown", PrometheusOptions::default()).await;
     let exporter = Exporter::start();

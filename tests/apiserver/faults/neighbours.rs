@@ -50,6 +50,7 @@ async fn r5a_overly_complex_query_is_never_sent_to_the_source() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn identical_queries_of_several_autoscalers_are_sent_once() {
     const MANY: f64 = 6.0;
     const ROUNDS: f64 = 5.0;

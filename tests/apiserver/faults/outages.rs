@@ -30,6 +30,7 @@ async fn replica_count_is_kept_while_the_source_refuses_connections() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn scaling_resumes_after_prometheus_is_killed_and_restarted() {
     let mut env = TestEnv::with_prometheus("killed", PrometheusOptions::default()).await;
     env.source = Some(env.prometheus.url());

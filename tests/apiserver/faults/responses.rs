@@ -106,6 +106,7 @@ fn failed(reason: &'static str, terms: &'static [&'static str]) -> Expected {
 )]
 #[case::timeout("hang", Fault::Hang, failed("SourceTimeout", &[]))]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn failed_query_keeps_the_replica_count_and_reports_the_cause(
     #[case] name: &'static str,
     #[case] fault: Fault,
@@ -126,6 +127,7 @@ async fn failed_query_keeps_the_replica_count_and_reports_the_cause(
 #[case::infinity("infinite", f64::INFINITY)]
 #[case::negative_infinity("abyss", f64::NEG_INFINITY)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_nan_or_infinity_keeps_the_replica_count(#[case] name: &'static str, #[case] value: f64) {
     let workload = SteadyWorkload::shared(name).await;
     let expected = Expected {
@@ -141,6 +143,7 @@ async fn r4_nan_or_infinity_keeps_the_replica_count(#[case] name: &'static str, 
 #[case::negative("negative", -500.0, 1)]
 #[case::largest_float("largest", f64::MAX, 10)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r6_extreme_values_never_scale_beyond_min_or_max_replicas(
     #[case] name: &'static str,
     #[case] value: f64,

@@ -49,6 +49,7 @@ async fn graceful_leader_change_does_not_extend_the_stabilization_window() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn leader_crash_restarts_the_stabilization_window() {
     let env = TestEnv::new("crash").await;
     let (leader, standby, before) = held_by_a_window(&env).await;

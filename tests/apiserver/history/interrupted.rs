@@ -39,6 +39,7 @@ async fn through_a_proxy(env: &TestEnv, load: f64) -> (TcpProxy, Operator) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn change_that_a_crashed_leader_did_not_record_counts_against_the_scaling_policy() {
     let env = TestEnv::new("crash-point").await;
     env.set_load(200.0).await;
@@ -75,6 +76,7 @@ async fn change_that_a_crashed_leader_did_not_record_counts_against_the_scaling_
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn scale_write_with_a_lost_response_is_not_repeated() {
     let gated = GatedEnv::closed("no-answer").await;
     let env = &gated.env;
@@ -118,6 +120,7 @@ async fn scale_write_with_a_lost_response_is_not_repeated() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn lost_response_to_a_status_write_does_not_make_the_history_uncertain() {
     let gated = GatedEnv::for_status_writes("no-answer-either").await;
     let env = &gated.env;
@@ -156,6 +159,7 @@ async fn lost_response_to_a_status_write_does_not_make_the_history_uncertain() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn outdated_status_is_corrected_even_if_the_response_to_its_write_was_lost() {
     let gated = GatedEnv::for_status_writes("passed").await;
     let env = &gated.env;
@@ -188,6 +192,7 @@ async fn outdated_status_is_corrected_even_if_the_response_to_its_write_was_lost
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn operator_finishes_and_records_a_pending_scale_write_before_it_exits() {
     let gated = GatedEnv::closed("ending").await;
     let env = &gated.env;

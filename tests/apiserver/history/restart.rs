@@ -15,6 +15,7 @@ use crate::test_env::{TestEnv, assert_mentions};
 #[case(Stop::Terminated)]
 #[case(Stop::Killed)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn cooldown_survives_a_restart(#[case] stop: Stop) {
     let env = TestEnv::new("cooldown").await;
     env.set_load(300.0).await;
@@ -83,6 +84,7 @@ async fn scale_down_waits_for_a_cooldown_that_began_before_a_restart() {
 #[case(Stop::Terminated)]
 #[case(Stop::Killed)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn manual_scale_up_while_the_operator_is_down_is_kept_for_one_stabilization_window(#[case] stop: Stop) {
     let env = TestEnv::new("absent").await;
     let first = env.operator_with("first", &[]).await;
@@ -129,6 +131,7 @@ async fn unreadable_history_blocks_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r17_history_with_future_timestamps_blocks_only_scale_down() {
     const TEN_YEARS: i64 = 10 * 365 * 86_400_000;
     let env = TestEnv::new("future").await;

@@ -47,6 +47,7 @@ async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
 #[case::is_empty(Answer::Usage(Vec::new()))]
 #[case::has_only_other_pods(Answer::Usage(pod_usage("db", 1, &["app"], ["1", "1Mi"])))]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r26_cpu_is_requested_by_selector_if_the_namespace_wide_response_is_unusable(#[case] all: Answer) {
     let env = TestEnv::with_metrics_apis("large").await;
     env.serve(move |asked| match &asked.subject {
@@ -59,6 +60,7 @@ async fn r26_cpu_is_requested_by_selector_if_the_namespace_wide_response_is_unus
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r26_api_timeout_does_not_apply_to_a_slow_metrics_adapter() {
     let env = TestEnv::with_metrics_apis("slow").await;
     // The operators of the tests have an API timeout of 2.5 s.

@@ -28,7 +28,7 @@ const OLD_NAMES: [&str; 4] = [
 ];
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_operator_decides_like_the_hpa_controller_on_real_hpa_manifests() {
     let directory = repository().join("../shared/corpus/hpa");
     let files = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));

@@ -13,6 +13,7 @@ use crate::writers::{install_keda, rival};
 #[case("HorizontalPodAutoscaler")]
 #[case("ScaledObject")]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn after_replacing_another_autoscaler_only_scale_down_waits_for_the_stabilization_window(#[case] kind: &str) {
     let env = TestEnv::new("take-over").await;
     install_keda(env.plane).await;

@@ -18,6 +18,7 @@ const ROUNDS: u32 = 4;
 const TIMEOUT: Duration = Duration::from_mins(10);
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r26_autoscalers_in_one_namespace_share_one_request_for_cpu_usage() {
     let count: u32 = std::env::var("AUTOSCALERS").map_or(50, |count| count.parse().unwrap());
     let interval = (count / 25).clamp(2, 15);

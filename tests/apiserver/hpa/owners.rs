@@ -106,6 +106,7 @@ async fn r10_target_scales_on_the_cpu_of_pods_that_a_strimzi_pod_set_owns() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r10_autoscaler_of_a_deployment_config_ignores_the_cpu_of_other_workloads() {
     let env = TestEnv::with_metrics_apis("openshift").await;
     let target = target(&env, "DeploymentConfig").await;
@@ -121,6 +122,7 @@ async fn r10_autoscaler_of_a_deployment_config_ignores_the_cpu_of_other_workload
 #[case::a_queue("load", true)]
 #[case::a_series_of_its_own_pod("busy", false)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r25_target_stays_awake_if_its_metric_comes_from_pods_that_match_its_selector(
     #[case] series: &str,
     #[case] sleeps: bool,

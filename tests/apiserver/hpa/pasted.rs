@@ -75,6 +75,7 @@ async fn exported_hpa_works_despite_its_status_and_an_outdated_target_api_versio
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn v1alpha1_object_can_switch_to_unnamed_metrics_with_client_or_server_side_apply() {
     let env = TestEnv::new("moves").await;
     env.set_load(100.0).await;

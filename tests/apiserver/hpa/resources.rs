@@ -107,6 +107,7 @@ async fn r26_pending_resize_does_not_change_the_utilization(
 #[case::pod_level_cpu(json!({"cpu": "500m"}), 40)]
 #[case::only_pod_level_memory(json!({"memory": "1Gi"}), 100)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r26_operator_and_hpa_compute_the_same_utilization_from_pod_level_requests(
     #[case] pod_level: Value,
     #[case] expected: u64,

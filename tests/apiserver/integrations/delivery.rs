@@ -63,6 +63,7 @@ async fn release_with_flagger(env: &TestEnv, has_autoscaler_ref: bool) -> String
 }
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn r22_flaggers_primary_follows_its_load_through_a_promotion() {
     let recipe = on_own_plane("flagger").await;
     let plain = TestEnv::on(recipe.plane, "flagger-plain").await;
@@ -93,6 +94,7 @@ async fn wait_split(env: &TestEnv, expected: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn argo_rollout_follows_its_load_through_a_canary_release() {
     let env = on_own_plane("argo").await;
     let _argo = argo_rollouts(env.plane).await.unwrap();

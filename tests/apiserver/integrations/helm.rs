@@ -9,6 +9,7 @@ use crate::shared::repository;
 use crate::test_env::assert_mentions;
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn r22_every_forced_upgrade_is_corrected() {
     let env = on_own_plane("helm-force").await;
     env.set_load(780.0).await;
@@ -39,6 +40,7 @@ async fn r22_every_forced_upgrade_is_corrected() {
 }
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn runbooks_work_with_helm_and_a_deleted_namespace_fails_no_upgrade() {
     let env = on_own_plane("runbook").await;
     let chart = repository().join("config/chart").display().to_string();
@@ -50,10 +52,7 @@ async fn runbooks_work_with_helm_and_a_deleted_namespace_fails_no_upgrade() {
         kubectl -n store get rolebinding metric-autoscaler-membership metric-autoscaler-busy-pods"
     ))
     .await;
-    let raise = marked("raise-limits")[0].replace(
-        concat!("dist/metric-autoscaler-", env!("CARGO_PKG_VERSION"), ".tgz"),
-        &chart,
-    );
+    let raise = marked("raise-limits")[0].replace("config/chart", &chart);
     let raise = raise.trim_end();
     let show = "kubectl -n metric-autoscaler get deployment metric-autoscaler -o jsonpath='{..limits.memory} {.spec.replicas} {..env[*].name}'";
     let shown = env

@@ -79,6 +79,7 @@ async fn edit_trigger(env: &TestEnv, field: &str, value: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
     let (env, keda, redis) = start().await;
     let wait = async |replicas| env.wait_wanted("Deployment", "worker", replicas).await;
@@ -145,6 +146,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
 }
 
 #[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn r22_keda_serves_a_cron_trigger_and_a_formula_and_a_sleeping_target_wakes() {
     let (env, _keda, redis) = start().await;
     let times = crate::schedules::schedule("now", "minReplicas", 3, 0);

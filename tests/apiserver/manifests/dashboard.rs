@@ -62,6 +62,7 @@ pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn every_dashboard_panel_has_data() {
     let (days, minute) = (Duration::from_hours(3 * 24), Duration::from_mins(1));
     let options = PrometheusOptions::default().with_history("load{part=\"history\"}", days, minute, |_| 300.0);

@@ -192,6 +192,7 @@ async fn m12_service_account_that_merely_shares_the_operators_name_cannot_scale_
 #[case::with_all_its_permissions(true)]
 #[case::without_the_permission_to_write_a_status(false)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_write_status: bool) {
     let env = TestEnv::new("guard-writes").await;
     env.give_rights_to_members().await;

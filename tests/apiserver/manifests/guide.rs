@@ -57,6 +57,7 @@ fn to_the_api_server(objects: &[Value]) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn each_documented_overlay_renders_the_expected_settings() {
     let overlays = overlays();
     let mut sources = Vec::new();

@@ -23,6 +23,7 @@ async fn bind(namespace: &str, role: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn namespace_admin_can_install_only_with_the_installer_binding() {
     let plane = plane().await;
     let roles = directory("crd").join("user_roles.yaml");

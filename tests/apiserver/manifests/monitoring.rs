@@ -31,12 +31,13 @@ fn alerts(rules: &Value) -> Vec<&Value> {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn alert_rules_pass_their_promtool_tests() {
     let directory = plane().await.directory().join("alerts");
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("rules.yaml"), rules().await.to_string()).unwrap();
     fs::write(directory.join("alerts.yaml"), ALERT_TESTS).unwrap();
-    let [promtool] = Versions::default().locate_all([Program::Promtool]).await.unwrap();
+    let promtool = Versions::default().locate(Program::Promtool).unwrap();
     for arguments in [["check", "rules", "rules.yaml"], ["test", "rules", "alerts.yaml"]] {
         let output = Command::new(&promtool)
             .args(arguments)

@@ -73,6 +73,7 @@ async fn user_needs_permission_to_scale_a_target_to_create_its_autoscaler() {
 /// Other controllers write labels and finalizers, and need no permission to scale the target. A user needs that
 /// permission to change the spec, or an annotation that acts on members.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn update_needs_scale_permission_only_if_it_changes_the_spec_or_a_membership_annotation() {
     let env = TestEnv::new("policy-updates").await;
     env.autoscale("web", "Deployment", "web", "").await;

@@ -7,6 +7,7 @@ use crate::shared::plane;
 use crate::test_env::DEADLINE;
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn view_role_can_only_read_autoscalers_while_edit_and_admin_can_write_them() {
     let plane = plane().await;
     let roles = directory("crd").join("user_roles.yaml");

@@ -59,12 +59,14 @@ async fn add_key(broker: &Broker) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m22_operator_sends_the_api_key_to_a_new_broker_only_after_the_broker_knows_it() {
     let case = CrashCase::with_a_key().await;
     case.cluster.joins_with_the_key(&case.cluster.env.namespace, 3).await;
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn new_broker_that_rejects_the_api_key_joins_once_the_key_is_added() {
     let case = CrashCase::with_a_key().await;
     let cluster = &case.cluster;

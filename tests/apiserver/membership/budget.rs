@@ -11,6 +11,7 @@ const BUDGET: &str = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadat
     spec: {maxUnavailable: 1, selector: {matchLabels: {app: broker}}}}";
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn disruption_budget_allows_an_eviction_while_the_leaving_pod_is_still_ready() {
     let cluster = MemberCluster::new("budget", 3).await;
     cluster

@@ -64,6 +64,7 @@ impl CrashCase {
 #[case::m12_conflicting_hpa_appears(Disturbance::ConflictingHpa, 2)]
 #[case::m14a_user_requests_abort(Disturbance::Abort, 2)]
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn committed_leave_finishes_despite_a_disturbance(#[case] disturbance: Disturbance, #[case] members: u32) {
     let (case, operator) = CrashCase::with_committed_leave("committed").await;
     case.disturb(disturbance).await;
@@ -77,6 +78,7 @@ async fn committed_leave_finishes_despite_a_disturbance(#[case] disturbance: Dis
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn pod_is_kept_while_its_sessions_cannot_be_moved() {
     let case = CrashCase::new("stays", 3, 15).await;
     case.edit_profile(json!({"times": {"stallSeconds": 3}})).await;
@@ -93,6 +95,7 @@ async fn pod_is_kept_while_its_sessions_cannot_be_moved() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn denied_scale_down_after_a_leave_is_reported_and_retried() {
     let (case, _operator) = CrashCase::with_committed_leave("denied-size").await;
     let env = &case.cluster.env;
@@ -108,6 +111,7 @@ async fn denied_scale_down_after_a_leave_is_reported_and_retried() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m18_status_reports_that_an_unavailable_lower_ordinal_pod_blocks_the_removal_of_a_pod() {
     let case = CrashCase::new("lingers", 3, 15).await;
     case.edit_profile(json!({"times": {"stallSeconds": 3}})).await;
@@ -131,6 +135,7 @@ async fn m18_status_reports_that_an_unavailable_lower_ordinal_pod_blocks_the_rem
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m13_committed_leave_is_resumed_after_the_status_is_lost() {
     let (case, operator) = CrashCase::with_committed_leave("wiped").await;
     operator.process.kill();
@@ -151,6 +156,7 @@ async fn m13_committed_leave_is_resumed_after_the_status_is_lost() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m14_operation_continues_on_an_orphaned_and_recreated_statefulset() {
     let (case, operator) = CrashCase::with_committed_leave("orphaned").await;
     let env = &case.cluster.env;
@@ -175,6 +181,7 @@ async fn m14_operation_continues_on_an_orphaned_and_recreated_statefulset() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m14_member_recreated_by_a_rollout_rejoins_and_leaves_again() {
     let (case, _operator) = CrashCase::with_committed_leave("rolled").await;
     let before = case.cluster.pods().get("broker-2").await.unwrap().metadata.uid;

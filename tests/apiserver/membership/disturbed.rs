@@ -51,6 +51,7 @@ impl CrashCase {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m1_lost_responses_do_not_repeat_the_commit_or_the_scale_down() {
     let case = CrashCase::new("unheard", 3, 15).await;
     for lost in EFFECTS {
@@ -65,6 +66,7 @@ async fn m1_lost_responses_do_not_repeat_the_commit_or_the_scale_down() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m2_pod_is_kept_while_another_member_still_lists_the_leaving_member() {
     let case = CrashCase::new("late-news", 3, 15).await;
     // The simulator runs 20 times faster, so this takes 30 seconds.
@@ -80,6 +82,7 @@ async fn m2_pod_is_kept_while_another_member_still_lists_the_leaving_member() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn failed_leave_is_reported_and_repeated_after_a_container_restart() {
     let case = CrashCase::new("given-up", 3, 15).await;
     case.set_leave_timeout("2").await;
@@ -101,6 +104,7 @@ async fn failed_leave_is_reported_and_repeated_after_a_container_restart() {
 /// Simulates a VerneMQ upgrade that drops an argument. The drain step `soft` succeeds, and VerneMQ rejects the step
 /// `hard` as a bad request.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m6_scale_down_is_blocked_after_three_aborted_leaves() {
     let case = CrashCase::new("refused", 3, 15).await;
     case.set_leave_timeout("soon").await;
@@ -123,6 +127,7 @@ async fn m6_scale_down_is_blocked_after_three_aborted_leaves() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn pod_is_kept_until_all_offline_queues_have_moved() {
     let mut case = CrashCase::new("queues", 3, 15).await;
     for number in 0..20 {
@@ -146,6 +151,7 @@ async fn pod_is_kept_until_all_offline_queues_have_moved() {
 
 /// The kubelet restarts a broker that has left, and the broker is Ready again after `initialDelaySeconds`.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m2_pod_is_kept_while_its_departed_broker_runs_as_a_separate_cluster() {
     let case = CrashCase::with_options("alone", 3, 15, |options| options.ready_after = 10).await;
     let operator = case.start_committed_leave(2).await;
@@ -165,6 +171,7 @@ async fn m2_pod_is_kept_while_its_departed_broker_runs_as_a_separate_cluster() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m4_node_loss_before_the_commit_removes_no_member() {
     let case = CrashCase::with_options("lost-early", 3, 15, |options| options.when_scaled = "Retain").await;
     let operator = case.operator("operator").await;
@@ -190,6 +197,7 @@ async fn m4_node_loss_before_the_commit_removes_no_member() {
 /// By default, VerneMQ's Helm chart uses no PVCs. A pod's data is deleted with the pod, so no old data can block a
 /// join.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m16_cluster_without_pvcs_scales_down_and_up() {
     let case = CrashCase::with_options("no-claims", 3, 15, |options| options.has_claims = false).await;
     let _operator = case.operator("operator").await;
@@ -201,6 +209,7 @@ async fn m16_cluster_without_pvcs_scales_down_and_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m19_hanging_prometheus_does_not_block_removing_a_departed_member() {
     const LONGER_THAN_THE_TEST: &str = "3600";
     let case = CrashCase::new("hanging", 3, 15).await;

@@ -44,6 +44,7 @@ impl Search {
 /// The cluster starts with one node, as the example does, and is yellow until it has a second one.
 #[rstest]
 #[tokio::test]
+#[ignore = "needs Elasticsearch and OpenSearch: make test-elasticsearch"]
 async fn m21_cluster_that_starts_yellow_scales_up_and_down_without_losing_documents(
     #[values(Elasticsearch, OpenSearch)] server: Server,
 ) {
@@ -87,6 +88,7 @@ async fn m21_cluster_that_starts_yellow_scales_up_and_down_without_losing_docume
 /// from allocation. So the node reports 0 shards although one is on its way.
 #[rstest]
 #[tokio::test]
+#[ignore = "needs Elasticsearch and OpenSearch: make test-elasticsearch"]
 async fn m2_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsearch, OpenSearch)] server: Server) {
     let search = Search::start(server, 3).await;
     let (cluster, env) = (&search.cluster, &search.cluster.env);
@@ -127,6 +129,7 @@ async fn m2_pod_stays_while_a_shard_moves_onto_its_node(#[values(Elasticsearch, 
 
 #[rstest]
 #[tokio::test]
+#[ignore = "needs Elasticsearch and OpenSearch: make test-elasticsearch"]
 async fn m15_new_leader_finishes_a_drain_after_the_old_leader_is_killed(
     #[values(Elasticsearch, OpenSearch)] server: Server,
 ) {

@@ -27,7 +27,7 @@ const PORT: u16 = 12_379;
 impl MemberCluster {
     /// Starts a real etcd cluster. With an `authority`, clients must present a certificate from that CA.
     pub(super) async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
-        let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
+        let program = Versions::Tested.locate(Program::Etcd).unwrap();
         let set = |options: &SetOptions<'_>, files: &Path| etcd(options, files, &program, authority).unwrap();
         let cluster = Box::pin(Self::start_with_set(name, 1, when_scaled, set)).await;
         for count in 2..=members {
@@ -115,6 +115,7 @@ impl MemberCluster {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
     let cluster = MemberCluster::etcd("etcd", 3, "Delete", None).await;
     let _operator = cluster.env.operator().await;
@@ -138,6 +139,7 @@ async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
     let authority = Authority::new().unwrap();
     let cluster = MemberCluster::etcd("etcd-tls", 3, "Delete", Some(&authority)).await;
@@ -164,6 +166,7 @@ async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
 
 /// With only one or two of five members running, etcd cannot list its members, because that needs a majority of three.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_real_etcd_is_restored_after_manual_scale_down_to_one() {
     let cluster = MemberCluster::etcd("etcd-one", 5, "Retain", None).await;
     let _operator = cluster.scaled_to_one(500.0).await;
@@ -176,6 +179,7 @@ async fn m10_real_etcd_is_restored_after_manual_scale_down_to_one() {
 
 /// The PVCs were deleted with the pods, so the operator cannot restore the members.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_operator_reports_that_it_cannot_restore_the_majority_of_a_real_etcd() {
     let cluster = MemberCluster::etcd("etcd-lost", 3, "Delete", None).await;
     let _operator = cluster.scaled_to_one(300.0).await;

@@ -23,6 +23,7 @@ impl CrashCase {
 /// When told to forget a member, VerneMQ removes it at once. It then moves the member's sessions during the same
 /// request, but only if no other member is down.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_clients_of_several_lost_members_move_to_the_remaining_members() {
     let mut case = CrashCase::with_options("homes", 5, 15, |options| options.has_claims = false).await;
     case.cluster.grant_cluster_permissions().await;

@@ -12,6 +12,7 @@ use super::walk::crash_case::CrashCase;
 #[case::after_a_clean_handover(false)]
 #[case::after_a_crash(true)]
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn r16_leader_that_took_over_a_join_releases_the_lease_when_it_stops(#[case] crashes: bool) {
     let case = CrashCase::new("handover", 2, 15).await;
     let env = &case.cluster.env;

@@ -16,6 +16,7 @@ use crate::test_env::assert_contains;
 const KEY: &str = "a-key-of-a-test";
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m16_scale_up_waits_until_the_user_deletes_the_pvcs_of_departed_members() {
     let case = CrashCase::with_options("kept", 5, 15, |options| options.when_scaled = "Retain").await;
     let _operator = case.operator("operator").await;
@@ -40,6 +41,7 @@ async fn m16_scale_up_waits_until_the_user_deletes_the_pvcs_of_departed_members(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn highest_member_leaves_and_rejoins_when_ordinals_start_at_ten() {
     let case = CrashCase::with_options("ten", 3, 15, |options| options.start = 10).await;
     let _operator = case.operator("operator").await;
@@ -62,6 +64,7 @@ async fn highest_member_leaves_and_rejoins_when_ordinals_start_at_ten() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn missing_or_wrong_api_key_is_reported_and_blocks_the_leave() {
     let customize = |options: &mut SetOptions<'_>| options.flags.push("--auth-mode=apikey".to_owned());
     let case = CrashCase::with_options("key", 3, 15, customize).await;
@@ -98,6 +101,7 @@ async fn missing_or_wrong_api_key_is_reported_and_blocks_the_leave() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn pre_stop_hook_that_also_leaves_the_cluster_loses_no_messages() {
     let case = CrashCase::with_options("hook", 3, 15, |options| options.leaves_in_pre_stop = true).await;
     let _operator = case.operator("operator").await;

@@ -34,6 +34,7 @@ impl CrashCase {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_manual_scale_down_during_a_leave_is_repaired_by_scaling_up() {
     let case = CrashCase::with_options("hasty", 5, 15, |options| options.when_scaled = "Retain").await;
     let operator = case.start_committed_leave(2).await;
@@ -58,6 +59,7 @@ async fn m10_manual_scale_down_during_a_leave_is_repaired_by_scaling_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m10_forget_annotation_makes_the_cluster_forget_a_member_but_keeps_its_pvc() {
     let case = CrashCase::with_options("named", 3, 15, |options| options.when_scaled = "Retain").await;
     case.cluster.grant_cluster_permissions().await;
@@ -93,6 +95,7 @@ async fn m10_forget_annotation_makes_the_cluster_forget_a_member_but_keeps_its_p
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m14a_user_can_abort_and_retry_an_operation_with_annotations() {
     let case = CrashCase::new("annotated", 3, 15).await;
     let _operator = case.operator("operator").await;
@@ -124,6 +127,7 @@ async fn m14a_user_can_abort_and_retry_an_operation_with_annotations() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m9_manual_scale_up_before_the_commit_aborts_the_leave() {
     let case = CrashCase::new("raised", 3, 15).await;
     let _operator = case.operator("operator").await;
@@ -135,6 +139,7 @@ async fn m9_manual_scale_up_before_the_commit_aborts_the_leave() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m11_operator_does_not_act_on_a_cluster_that_a_user_scaled_to_zero() {
     let case = CrashCase::with_options("stopped", 3, 15, |options| options.when_scaled = "Retain").await;
     let operator = case.operator("operator").await;
@@ -155,6 +160,7 @@ async fn m11_operator_does_not_act_on_a_cluster_that_a_user_scaled_to_zero() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn evicted_or_unreachable_pod_does_not_start_a_drain() {
     // The pods of the lost node restart and must become Ready soon. That is safe, because no member leaves until the
     // end.

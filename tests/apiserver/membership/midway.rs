@@ -153,6 +153,7 @@ impl CrashCase {
 #[case::m14a_user_requests_abort(Disturbance::Abort)]
 #[case::m19_gate_closes(Disturbance::Netsplit)]
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn disturbance_before_the_commit_aborts_the_leave_and_reopens_listeners(#[case] disturbance: Disturbance) {
     let case = CrashCase::new("midway", 3, 15).await;
     let _operator = case.operator("operator").await;
@@ -193,6 +194,7 @@ async fn disturbance_before_the_commit_aborts_the_leave_and_reopens_listeners(#[
 #[case::any_size(json!({"allowed": "Any"}), 2, 4)]
 #[case::rounded_up_to_an_odd_size(json!({"allowed": "Odd"}), 1, 2)]
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m5_returning_load_aborts_the_leave_although_its_probes_time_out(
     #[case] sizes: serde_json::Value,
     #[case] low: u32,
@@ -217,6 +219,7 @@ async fn m5_returning_load_aborts_the_leave_although_its_probes_time_out(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m13_deletion_of_an_autoscaler_waits_for_its_committed_leave_to_finish() {
     let case = CrashCase::new("deleted", 3, 15).await;
     let log = case.cluster.kubelet.log();
@@ -239,6 +242,7 @@ async fn m13_deletion_of_an_autoscaler_waits_for_its_committed_leave_to_finish()
 #[case::on_the_highest_pod(3)]
 #[case::on_a_lower_pod_after_manual_scale_up(4)]
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m13_uncommitted_leave_is_undone_after_the_status_is_lost(#[case] members: u32) {
     let case = CrashCase::new("forgotten", 3, 15).await;
     let operator = case.operator("operator").await;

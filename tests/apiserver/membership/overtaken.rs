@@ -17,6 +17,7 @@ async fn leaving(name: &str) -> (CrashCase, Operator) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m14_status_reports_a_member_that_has_left_but_whose_pod_still_runs() {
     let (case, operator) = leaving("stays-on").await;
     let env = &case.cluster.env;
@@ -40,6 +41,7 @@ async fn m14_status_reports_a_member_that_has_left_but_whose_pod_still_runs() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m11_committed_leave_waits_while_the_cluster_is_scaled_to_zero() {
     let (case, operator) = leaving("stopped-late").await;
     let env = &case.cluster.env;
@@ -59,6 +61,7 @@ async fn m11_committed_leave_waits_while_the_cluster_is_scaled_to_zero() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m4_node_loss_after_the_commit_removes_and_forgets_no_member() {
     let (case, operator) = leaving("cut-short").await;
     case.cluster.kubelet.lose().await.unwrap();

@@ -13,6 +13,7 @@ use super::walk::point::{HARD, REOPEN, RESIZE};
 #[case::by_a_rollout(false)]
 #[case::after_a_crash(true)]
 #[tokio::test]
+#[ignore = "needs the previous release: make test-takeover"]
 async fn m15_upgraded_operator_finishes_a_committed_leave_of_the_previous_version(#[case] crashes: bool) {
     let previous = std::env::var_os("PREVIOUS_OPERATOR").expect("run make test-takeover");
     let mut case = CrashCase::new("previous", 3, 15).await;
@@ -44,6 +45,7 @@ async fn m15_upgraded_operator_finishes_a_committed_leave_of_the_previous_versio
 #[case::by_the_same_profile(false)]
 #[case::after_the_profile_has_changed(true)]
 #[tokio::test]
+#[ignore = "needs the previous release: make test-takeover"]
 async fn m9_upgraded_operator_finishes_or_restarts_an_uncommitted_leave(#[case] changes: bool) {
     let previous = std::env::var_os("PREVIOUS_OPERATOR").expect("run make test-takeover");
     let mut case = CrashCase::new("previous", 3, 15).await;

@@ -47,6 +47,7 @@ pub(crate) async fn answered(env: &TestEnv) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_autoscaler() {
     let env = TestEnv::new("profiles").await;
     let _operator = env.operator().await;
@@ -79,6 +80,7 @@ async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_aut
 
 /// The profile is the concatenation of the guide's YAML blocks.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn profile_from_the_guide_is_accepted() {
     let env = TestEnv::new("written").await;
     let _operator = env.operator().await;
@@ -90,6 +92,7 @@ async fn profile_from_the_guide_is_accepted() {
 
 /// VerneMQ's metrics had no prefix before version 2.0.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn netsplit_gate_matches_old_and_new_vernemq_metric_names() {
     let env = TestEnv::new("netsplits").await;
     let profile: MembershipProfile = serde_saphyr::from_str(&shipped()).unwrap();
@@ -114,6 +117,7 @@ async fn netsplit_gate_matches_old_and_new_vernemq_metric_names() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn every_file_of_the_elasticsearch_example_is_accepted_without_a_warning() {
     let env = TestEnv::new("elasticsearch-files").await;
     for file in ["workload.yaml", "autoscaler.yaml"] {

@@ -74,6 +74,7 @@ impl MemberCluster {
 }
 
 #[tokio::test]
+#[ignore = "needs RabbitMQ: make test-rabbitmq"]
 async fn real_rabbitmq_scales_down_and_up_without_losing_sessions_or_messages() {
     let cluster = MemberCluster::rabbitmq("rabbitmq", 5).await;
     cluster.wait_nodes(5).await;
@@ -114,6 +115,7 @@ async fn real_rabbitmq_scales_down_and_up_without_losing_sessions_or_messages() 
 }
 
 #[tokio::test]
+#[ignore = "needs RabbitMQ: make test-rabbitmq"]
 async fn manual_scale_down_without_a_drain_makes_some_queues_unreadable() {
     let cluster = MemberCluster::rabbitmq("rabbitmq-plain", 5).await;
     cluster.wait_nodes(5).await;

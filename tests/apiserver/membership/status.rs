@@ -12,6 +12,7 @@ use super::walk::point::{COMMIT, effect};
 use crate::test_env::assert_contains;
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m4_missing_permission_to_list_nodes_is_not_reported_as_node_loss() {
     let cluster = MemberCluster::with_options("no-nodes", 3, |options| options.has_claims = false).await;
     cluster.env.rights_are_missing();
@@ -39,6 +40,7 @@ async fn m4_missing_permission_to_list_nodes_is_not_reported_as_node_loss() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m1_status_stops_offering_the_abort_annotation_once_the_leave_is_committed() {
     let case = CrashCase::new("commit-text", 3, 15).await;
     let _operator = case.operator("operator").await;

@@ -14,6 +14,7 @@ use crate::test_env::assert_contains;
 /// Every etcd member holds all data, so adding a member does not help when the database is full. Removing etcd's leader
 /// loses no writes, because etcd acknowledges a write only when a majority has it.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn real_etcd_gains_no_member_during_an_alarm_and_loses_no_writes_when_its_leader_leaves() {
     let cluster = MemberCluster::etcd("etcd-traps", 3, "Delete", None).await;
     let client = cluster.writer();
@@ -55,6 +56,7 @@ async fn real_etcd_gains_no_member_during_an_alarm_and_loses_no_writes_when_its_
 
 /// The removed members still count for the quorum.
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn real_etcd_scaled_down_manually_loses_quorum_at_the_next_failure() {
     let cluster = MemberCluster::etcd("etcd-plain", 5, "Delete", None).await;
     cluster.env.scale_by_hand("StatefulSet", "broker", 3).await;

@@ -31,6 +31,7 @@ impl CrashCase {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m9_upgrade_before_the_commit_aborts_the_leave_and_reopens_listeners() {
     let case = CrashCase::new("upgraded", 3, 15).await;
     let operator = case.operator("operator").await;
@@ -47,6 +48,7 @@ async fn m9_upgrade_before_the_commit_aborts_the_leave_and_reopens_listeners() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-membership"]
 async fn m9_operator_upgraded_after_the_commit_finishes_the_leave_with_the_stored_steps() {
     let (case, operator) = CrashCase::with_committed_leave("upgraded-late").await;
     let next = case.upgrade(operator).await;

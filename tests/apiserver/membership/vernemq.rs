@@ -93,6 +93,7 @@ impl Brokers {
 #[case::with_the_operator(true, 3000)]
 #[case::with_kubectl_scale(false, 2000)]
 #[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
 async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: bool, #[case] expected: usize) {
     let brokers = Brokers::start(3, "noauth").await;
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
@@ -134,6 +135,7 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
 
 /// Only the first broker is given the key. The new one gets it from the cluster.
 #[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m22_broker_joins_a_cluster_that_has_an_api_key() {
     let brokers = Brokers::start(1, "apikey").await;
     let cluster = &brokers.cluster;

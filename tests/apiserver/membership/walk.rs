@@ -47,6 +47,7 @@ struct Walked {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-crash-walk"]
 async fn killing_the_operator_at_any_step_of_a_leave_does_not_change_the_result() {
     let operations = point::operations(&point::walked());
     let ((expected, mut measured), walked) = join(undisturbed("walk"), walk(Cut::Killed, &operations)).await;
@@ -56,6 +57,7 @@ async fn killing_the_operator_at_any_step_of_a_leave_does_not_change_the_result(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-crash-walk"]
 async fn m15_freezing_the_leader_at_any_step_of_a_leave_does_not_change_the_result() {
     let walked = point::walked().into_iter();
     let points = walked.flat_map(Point::both).map(|point| vec![point]);

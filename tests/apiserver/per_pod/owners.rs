@@ -9,6 +9,7 @@ use crate::brokers;
 use crate::test_env::{TestEnv, assert_mentions};
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r10_per_pod_metric_includes_pods_that_a_recreated_target_adopted() {
     let env = TestEnv::new("pods").await;
     env.workload("Deployment", "web", 2).await;
@@ -59,6 +60,7 @@ async fn broker(env: &TestEnv, selector: &str, is_owner: bool) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r10_custom_resource_scales_on_the_pods_of_its_stateful_set() {
     let env = TestEnv::new("pods").await;
     broker(&env, "app in (web, other),!absent", true).await;
@@ -75,6 +77,7 @@ async fn r10_custom_resource_scales_on_the_pods_of_its_stateful_set() {
 #[case::malformed_selector("app in (web", &[r#""app in (web""#, "parentheses"])]
 #[case::no_selector("", &["no selector"])]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r10_status_explains_why_no_pods_of_a_custom_resource_were_found(
     #[case] selector: &str,
     #[case] terms: &[&str],

@@ -85,6 +85,7 @@ enum End {
 #[case(End::Pause)]
 #[case(End::Deletion)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r24_pod_watch_ends_when_no_autoscaler_needs_it(#[case] end: End) {
     let env = TestEnv::new("pods").await;
     for name in ["other", "web"] {
@@ -119,6 +120,7 @@ async fn r24_pod_watch_ends_when_no_autoscaler_needs_it(#[case] end: End) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r24_autoscalers_in_one_namespace_share_one_pod_watch() {
     const MANY: u32 = 10;
     let env = TestEnv::new("pods").await;

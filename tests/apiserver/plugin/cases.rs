@@ -13,7 +13,7 @@ fn path(name: &str) -> String {
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_only_if_it_is_sure() {
     for (name, expected_code, objects, rule) in [
         ("invalid-autoscalers", 1, 11, "Invalid"),
@@ -33,7 +33,7 @@ async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_onl
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_lint_passes_patches_and_variables_and_fails_broken_triggers() {
     for (name, expected_code, expected) in [
         ("01-two-patches-are-two-writers", 0, ""),
@@ -63,7 +63,7 @@ async fn shared_inputs_lint_passes_patches_and_variables_and_fails_broken_trigge
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_convert_keeps_the_meaning_or_says_what_changed() {
     for (name, has, lacks) in [
         (

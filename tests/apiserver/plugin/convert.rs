@@ -135,6 +135,7 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
 #[case::alone(json!([]))]
 #[case::with_another_trigger(json!([{"type": "prometheus", "metadata": {"query": "vector(0)", "threshold": "1"}}]))]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn converted_kafka_trigger_wakes_on_the_uncapped_lag_and_without_offsets(#[case] mut triggers: Value) {
     let env = TestEnv::with_prometheus("convert-kafka", PrometheusOptions::default()).await;
     let group = &env.namespace;

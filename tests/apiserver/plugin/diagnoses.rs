@@ -88,6 +88,7 @@ fn week() -> (PrometheusOptions, Vec<Value>) {
 
 /// With `PAGE=file.html`, also writes the page.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_accepts() {
     let (options, manifests) = week();
     let env = TestEnv::with_prometheus("diagnoses", options).await;

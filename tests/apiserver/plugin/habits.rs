@@ -10,6 +10,7 @@ use super::{as_admin, autoscalers, hpa, mas, output_of, patched, plugin};
 use crate::test_env::{TestEnv, assert_contains};
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn names_labels_impersonation_and_output_formats_work_as_in_kubectl() {
     let env = TestEnv::new("habits").await;
     for (name, team) in [("web", "shop"), ("mail", "office")] {

@@ -98,6 +98,7 @@ async fn r1_r2_lint_warns_about_late_samples_and_fails_on_stale_ones() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn lint_finds_a_missing_target_of_any_kind_in_a_cluster() {
     let env = TestEnv::new("lint-targets").await;
     env.create_workload("Deployment", "web", 1).await;
@@ -153,6 +154,7 @@ async fn examples_pass_lint() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn guesses_fail_only_with_strict_and_prometheus_replaces_them_with_facts() {
     let env = TestEnv::new("lint-types").await;
     env.exporter.set("backlog_total", 5.0);

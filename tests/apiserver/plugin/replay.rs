@@ -266,6 +266,7 @@ async fn replay_error_for_missing_series_names_the_exporter_that_provides_them()
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn replay_queries_a_long_period_in_chunks_and_counts_the_minutes_without_data() {
     let (day, load) = (Duration::from_hours(24), |_| 30.0);
     let options = PrometheusOptions::default()

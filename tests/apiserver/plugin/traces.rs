@@ -42,7 +42,7 @@ fn web() -> Value {
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_suggested_patch_for_a_daily_trace_is_accepted_by_the_api_server() {
     let (env, prometheus) = (
         TestEnv::new("traces").await,
@@ -63,7 +63,7 @@ async fn shared_inputs_suggested_patch_for_a_daily_trace_is_accepted_by_the_api_
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared"]
+#[ignore = "needs ../shared: make test-shared"]
 async fn shared_inputs_forecast_removes_most_of_the_overload_of_a_real_day() {
     let prometheus = prometheus_with("crane_00.csv.gz", 7 * 24 + 19).await;
     let picture = std::env::var("PICTURE").map(|file| format!("--svg={file}"));

@@ -151,6 +151,7 @@ fn objects() -> Vec<Value> {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn lint_rejects_exactly_the_objects_that_the_api_server_rejects() {
     let (env, objects) = (TestEnv::new("lint-valid").await, objects());
     let list = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();

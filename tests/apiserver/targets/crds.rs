@@ -29,6 +29,7 @@ async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autoscalers() {
     let (plane, _alone) = gated::exclusive_plane().await;
     let env = TestEnv::on(plane, "lax").await;
@@ -73,6 +74,7 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
     let (plane, _alone) = gated::exclusive_plane().await;
     let env = TestEnv::on(plane, "older").await;
@@ -102,6 +104,7 @@ async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn scaling_continues_while_v1beta1_is_removed_and_restored() {
     let (plane, _alone) = gated::exclusive_plane().await;
     let env = TestEnv::on(plane, "alpha-only").await;

@@ -39,6 +39,7 @@ async fn cooling_down_after_a_scale_up(name: &str) -> (TestEnv, Operator) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn recreated_target_starts_with_a_new_history() {
     let (env, _operator) = cooling_down_after_a_scale_up("recreated").await;
     let before = env.status("web").await;

@@ -76,6 +76,7 @@ async fn cluster_scoped_kind_is_reported_as_not_namespaced() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn removed_scale_subresource_is_not_reported_as_a_missing_target() {
     let env = TestEnv::new("scale-lost").await;
     env.rights_are_missing();
@@ -144,6 +145,7 @@ async fn r22_deployment_owned_by_another_controller_is_scaled_once_a_user_has_sc
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn replica_set_owned_by_a_deployment_is_not_scaled() {
     let env = TestEnv::new("owned").await;
     env.set_load(500.0).await;

@@ -13,6 +13,7 @@ use crate::test_env::{DEADLINE, LOAD, TestEnv, assert_mentions};
 #[case::above_the_maximum(12, 10, "maxReplicas")]
 #[case::below_the_minimum(1, 3, "minReplicas")]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn min_and_max_replicas_are_enforced_even_if_no_metric_is_readable(
     #[case] from: u32,
     #[case] to: u32,
@@ -36,6 +37,7 @@ async fn min_and_max_replicas_are_enforced_even_if_no_metric_is_readable(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn scaling_to_zero_manually_pauses_the_autoscaler_until_the_user_scales_up() {
     let env = TestEnv::new("zero").await;
     env.set_load(300.0).await;
@@ -108,6 +110,7 @@ async fn paused_autoscaler_sends_no_queries_and_does_not_scale(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn interval_below_min_interval_is_raised_to_that_minimum() {
     let env = TestEnv::new("clamped").await;
     env.set_load(200.0).await;

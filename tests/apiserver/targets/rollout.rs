@@ -37,6 +37,7 @@ async fn rollout_blocks_only_scale_down(#[case] kind: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r18_pods_that_a_quota_blocks_are_not_a_rollout() {
     let env = TestEnv::new("quota").await;
     env.set_load(800.0).await;
@@ -55,6 +56,7 @@ async fn r18_pods_that_a_quota_blocks_are_not_a_rollout() {
 
 /// Pods below the `partition` are meant to keep the old revision, so this rollout is complete.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r18_statefulset_rollout_that_reached_its_partition_does_not_block_scale_down() {
     let env = TestEnv::new("canary").await;
     env.set_load(500.0).await;

@@ -75,6 +75,7 @@ async fn hpa_or_scaled_object_blocks_scaling_while_it_exists(#[case] kind: &str)
 
 /// KEDA before 2.18.2 ignores an annotation, and so goes on scaling.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r22_scaled_object_that_is_paused_in_both_directions_conflicts_until_its_hpa_is_disabled() {
     let env = TestEnv::new("half-paused").await;
     install_keda(env.plane).await;
@@ -102,6 +103,7 @@ async fn r22_scaled_object_that_is_paused_in_both_directions_conflicts_until_its
 /// Another finalizer delays the deletion of the autoscaler, as `--cascade=foreground` does. The operator must stop
 /// scaling at once, because another autoscaler may already have taken over the target.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn terminating_autoscaler_stops_scaling() {
     let env = TestEnv::new("going").await;
     env.set_load(300.0).await;
@@ -156,6 +158,7 @@ async fn only_the_older_of_two_autoscalers_scales_their_common_target() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn dry_run_autoscaler_never_conflicts() {
     let env = TestEnv::new("dry").await;
     env.set_load(300.0).await;
@@ -207,6 +210,7 @@ async fn r22_hpa_with_scaling_disabled_only_imposes_its_min_and_max_replicas() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r22_paused_scaled_object_does_not_conflict() {
     let env = TestEnv::new("paused").await;
     install_keda(env.plane).await;

@@ -45,6 +45,7 @@ async fn operator_does_not_scale_while_a_gitops_tool_applies_the_replica_count()
 
 /// With `spec.ignore`, Flux applies the replica count that it finds in the cluster.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r22_gitops_tool_that_reapplies_the_current_replica_count_is_not_a_conflict() {
     let env = TestEnv::new("ignored").await;
     env.set_load(300.0).await;
@@ -79,6 +80,7 @@ async fn status_differs_in_its_generation_until_the_operator_has_seen_a_new_auto
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back() {
     let env = TestEnv::new("owner-check").await;
     env.set_load(500.0).await;

@@ -100,6 +100,7 @@ async fn status_reports_the_stored_replica_count_if_an_admission_policy_changes_
 /// A denial by an admission policy has the same status code as a failed `test` operation of a JSON patch. The target
 /// has not changed, so the operator must not mistake the denial for a concurrent change.
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn e84_status_shows_the_message_of_an_admission_policy_that_denies_the_scale_write() {
     let env = TestEnv::new("denied").await;
     env.set_load(200.0).await;
@@ -123,6 +124,7 @@ async fn e84_status_shows_the_message_of_an_admission_policy_that_denies_the_sca
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r36_writes_that_a_policy_denies_share_one_retry_a_second_and_an_allowed_count_is_written() {
     const AUTOSCALERS: u32 = 10;
     let env = TestEnv::new("retries").await;

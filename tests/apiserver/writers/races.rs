@@ -49,6 +49,7 @@ async fn status_codes(gated: &GatedEnv, mark: Mark) -> Vec<u16> {
 #[case("StatefulSet", 422)]
 #[case("Broker", 409)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r20_manual_scale_during_a_write_is_not_overwritten(#[case] kind: &str, #[case] refused: u16) {
     let (gated, _operator, mark) = hold_first_write(kind).await;
     let env = &gated.env;
@@ -73,6 +74,7 @@ async fn r20_manual_scale_during_a_write_is_not_overwritten(#[case] kind: &str, 
 #[case("Deployment", 422)]
 #[case("Broker", 409)]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r20_target_recreated_during_a_write_is_evaluated_again(#[case] kind: &str, #[case] refused: u16) {
     let (gated, _operator, mark) = hold_first_write(kind).await;
     let env = &gated.env;
@@ -100,6 +102,7 @@ async fn r20_target_recreated_during_a_write_is_evaluated_again(#[case] kind: &s
 #[case("StatefulSet", &[200])]
 #[case::custom_resource_without_uid_check("Broker", &[409, 200])]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r20_e96_concurrent_changes_to_other_fields_do_not_prevent_a_scale_write(
     #[case] kind: &str,
     #[case] expected: &[u16],

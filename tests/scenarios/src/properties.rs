@@ -148,6 +148,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn r2_lost_data_alone_never_causes_a_scale_down(
         (setup, loss) in lossy(),
         needed in 2..=7_u32,

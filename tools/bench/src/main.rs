@@ -50,7 +50,7 @@ enum Command {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     match Command::parse() {
-        Command::Programs => Ok(Keda::locate().await.map(drop)?),
+        Command::Programs => Ok(Keda::locate().map(drop)?),
         Command::Measure {
             operator,
             results,

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result, ensure};
-use autoscaler_testkit::binaries::Program;
-use autoscaler_testkit::binaries::Versions::Supported;
+use autoscaler_testkit::binaries::Versions;
+use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::operator::Operator;
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::process::ProcessSpec;
@@ -17,14 +17,9 @@ use crate::screen::step;
 /// The name of the operator's binary, namespace and service account.
 const OPERATOR: &str = "metric-autoscaler";
 
-/// Unpacks or builds the programs that are not on this machine yet.
-pub(crate) async fn find_programs() -> Result<()> {
-    let [needed @ .., _promtool] = Program::PLANE;
-    Ok(Supported.locate_all(needed).await.map(drop)?)
-}
-
 pub(crate) struct Cluster {
     pub(crate) operator: Operator,
+    pub(crate) kubelet: Kubelet,
     pub(crate) plane: ControlPlane,
     pub(crate) prometheus: Prometheus,
 }
@@ -32,10 +27,11 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts the cluster, and installs the operator with the same commands that a user would run.
     pub(crate) async fn start() -> Result<Self> {
-        let start = ControlPlane::start(PlaneOptions::default().with_versions(Supported).with_ready_pods());
-        let what = "etcd, kube-apiserver, kube-controller-manager, kube-scheduler, and kwok as the node";
+        let start = ControlPlane::start(PlaneOptions::default().with_versions(Versions::Demo).with_scheduler());
+        let what = "etcd, kube-apiserver, kube-controller-manager and kube-scheduler";
         let plane = step(what, Box::pin(start)).await?;
-        let start = Prometheus::start(PrometheusOptions::default().with_versions(Supported));
+        let kubelet = Kubelet::start(&plane, "processes").await?;
+        let start = Prometheus::start(PrometheusOptions::default().with_versions(Versions::Demo));
         let prometheus = step("Prometheus, and the exporters for the pods", start).await?;
         for command in [
             "apply -k config/crd                 # the kind MetricAutoscaler (mas)",
@@ -59,6 +55,7 @@ impl Cluster {
         prometheus.add_target(OPERATOR, operator.address, &[])?;
         Ok(Self {
             operator,
+            kubelet,
             plane,
             prometheus,
         })
@@ -70,7 +67,16 @@ impl Cluster {
         let text = kubectl(&self.plane, &command).await?.replace("[1m]", "[4s]");
         let mut objects: Vec<Value> = Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?;
         objects.retain(|object| object["metadata"]["name"] != "nginx");
-        objects.iter_mut().for_each(speed_up);
+        for object in &mut objects {
+            speed_up(object);
+            if let Some(pod) = object.pointer_mut("/spec/template/spec") {
+                // The kubelet has no images, and its node has a taint.
+                *pod = json!({
+                    "containers": [{"name": "idle", "image": "none", "command": ["sleep", "infinity"]}],
+                    "tolerations": [{"operator": "Exists"}],
+                });
+            }
+        }
         let list = json!({"apiVersion": "v1", "kind": "List", "items": objects});
         Ok(self.plane.apply(&list.to_string()).await?)
     }

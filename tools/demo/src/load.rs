@@ -1,6 +1,6 @@
 //! Exports the metrics that the examples' containers would expose if they ran.
 //!
-//! The pods are real objects, but nothing runs in them. This module exports a series for each Ready pod of
+//! The pods are real objects, but their processes are idle. This module exports a series for each Ready pod of
 //! `metrics-app` and `vernemq`. The values follow the sinusoid in the `ConfigMap` `fake-load`, and the number of Ready
 //! `mqtt-publisher` pods. Editing these objects changes the load.
 

@@ -28,7 +28,7 @@ use screen::{Tone, print_line};
 fn main() -> Result<ExitCode> {
     let runtime = tokio::runtime::Runtime::new()?;
     let code = runtime.block_on(until_interrupted());
-    // Do not wait for threads that are still building a program or reading standard input.
+    // Do not wait for the thread that reads standard input.
     runtime.shutdown_background();
     print_line(Tone::Faint, "Everything is stopped and removed.");
     let hint = "the demo failed; `TESTKIT_KEEP=1 make demo` keeps all logs, under testkit-* in the temporary directory";
@@ -53,7 +53,6 @@ async fn until_interrupted() -> Result<u8> {
 
 async fn demo(is_staying: &mut bool) -> Result<()> {
     let end_of_input = end_of_input();
-    cluster::find_programs().await?;
     scenario::introduce();
     let cluster = Box::pin(cluster::Cluster::start()).await?;
     let operator = &cluster.operator.process;

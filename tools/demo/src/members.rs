@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Error, Result, ensure};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::etcd::Writer;
-use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{self, SetOptions};
 use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
@@ -37,26 +36,25 @@ member has left. Its target is 100 kB a second for each member instead of 10 MB,
 ";
 const HEADING: &str = "TIME  REPLICAS  MEMBERS, AS ETCD LISTS THEM  KEYS  OPERATION";
 
-/// The etcd cluster. Dropping it stops the members.
+/// The etcd cluster.
 pub(crate) struct Members<'a> {
     cluster: &'a Cluster,
-    kubelet: Kubelet,
 }
 
 impl<'a> Members<'a> {
     /// Starts the first member. The autoscaler adds the others while the first part of the demo runs.
     pub(crate) async fn start(cluster: &'a Cluster) -> Result<Self> {
-        let kubelet = Kubelet::start(&cluster.plane, "processes").await?;
+        let kubelet = &cluster.kubelet;
         let mut options = SetOptions::new(ETCD.name, "default", kubelet.node(), 1);
-        options.when_scaled = "Delete";
-        let program = Versions::Supported.locate(Program::Etcd)?;
+        options.has_claims = false;
+        let program = Versions::Demo.locate(Program::Etcd)?;
         let set = sets::etcd(&options, &kubelet.directory().join("files"), &program, None)?;
         cluster.plane.apply(&set.to_string()).await?;
         let binding = "create rolebinding membership --clusterrole=metric-autoscaler-membership \
             --serviceaccount=metric-autoscaler:metric-autoscaler";
         kubectl(&cluster.plane, binding).await?;
         cluster.apply("etcd/autoscaler.yaml").await?;
-        Ok(Self { cluster, kubelet })
+        Ok(Self { cluster })
     }
 
     /// Keeps the scrape targets in line with the running pods until the future is dropped. Returns only on an error.
@@ -79,7 +77,7 @@ impl<'a> Members<'a> {
     }
 
     fn address(&self, pod: &str) -> Option<SocketAddr> {
-        Some((self.kubelet.address("default", pod)?, PORT).into())
+        Some((self.cluster.kubelet.address("default", pod)?, PORT).into())
     }
 
     fn client(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {

@@ -7,7 +7,7 @@ use tokio::process::Command;
 use crate::cluster::Cluster;
 use crate::screen::{Tone, print_line};
 
-/// The plugin flags that match the demo's timing: kwok makes a pod Ready within a second.
+/// The plugin flags that match the demo's timing: a pod becomes Ready within a second.
 const PACE: [&str; 2] = ["--ready-after", "1s"];
 
 /// Replays both autoscalers with a changed setting.

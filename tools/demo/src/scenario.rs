@@ -42,7 +42,7 @@ pub(crate) fn introduce() {
   part 2  etcd         StatefulSet  members leave the cluster before their pods stop    examples/etcd
 
 Real: kube-apiserver and its controllers, Prometheus, the operator with the RBAC permissions of config/rbac, and the
-etcd cluster of part 2. Simulated: the containers of part 1. Their pods become Ready on a fake node (kwok), and two
+etcd cluster of part 2. Simulated: the containers of part 1. Each of their pods is an idle process, and two
 exporters serve the metrics that the pods would serve. No broker runs there, so vernemq has no spec.membership.
 Everything runs on this machine, is not reachable from the network, and is removed at the end.
 
@@ -60,19 +60,36 @@ The second Deployment of fake-load is left out.
 pub(crate) async fn play(cluster: &Cluster) -> Result<()> {
     install(cluster).await?;
     let (began, sizes) = (Timestamp::now(), follow(cluster).await);
-    let wide = "The wide view adds the Ready reason and what limits the replica count";
-    let one = "One autoscaler in detail: metric values, desired replicas, limits and recent decisions";
-    let commands = ["get mas -A", "get mas -A -o wide", "describe mas vernemq"];
-    for (about, command) in ["The autoscalers at a glance", wide, one].into_iter().zip(commands) {
-        print_line(Tone::Title, &format!("\n{about}"));
-        print_line(Tone::Load, &format!("$ kubectl {command}"));
-        print_line(Tone::Plain, kubectl(&cluster.plane, command).await?.trim_end());
-    }
+    print_line(Tone::Title, "\nThe autoscalers at a glance");
+    print_line(Tone::Load, "$ kubectl get mas");
+    print_line(Tone::Plain, &kubectl(&cluster.plane, "get mas").await?);
+    print_line(Tone::Title, "The recent decisions of one autoscaler");
+    print_line(Tone::Load, "$ kubectl describe mas vernemq  # an excerpt");
+    print_line(
+        Tone::Plain,
+        &excerpt(&kubectl(&cluster.plane, "describe mas vernemq").await?),
+    );
     let title = "Both workloads scaled up with their load and back down. Replica counts, read from the workloads:";
     let sizes = sizes?;
     replay::show(cluster, began).await?;
     print_line(Tone::ScaleUp, &format!("{title}{sizes}"));
     Ok(())
+}
+
+/// Returns the status fields `Decisions` and `Summary` from the output of `kubectl describe`.
+pub(crate) fn excerpt(described: &str) -> String {
+    let mut kept = Vec::new();
+    let mut is_kept = false;
+    for line in described.lines() {
+        // A line that is indented further belongs to the field above it.
+        if !line.starts_with("    ") {
+            is_kept = line.starts_with("  Decisions:") || line.starts_with("  Summary:");
+        }
+        if is_kept {
+            kept.push(line);
+        }
+    }
+    kept.join("\n")
 }
 
 /// Applies both examples without load, and waits for their steady state.
@@ -175,7 +192,7 @@ pub(crate) fn print_exploration_hints(cluster: &Cluster) -> Result<()> {
   operator's metrics  http://{}/metrics
   logs                {}",
         cluster.plane.kubeconfig_path().display(),
-        Versions::Supported.locate(Program::Kubectl)?.display(),
+        Versions::Demo.locate(Program::Kubectl)?.display(),
         cluster.prometheus.url(),
         cluster.operator.address,
         cluster.plane.directory().display(),

@@ -1,7 +1,7 @@
 use k8s_openapi::jiff::Timestamp;
 use serde_json::json;
 
-use crate::scenario::BROKERS;
+use crate::scenario::{BROKERS, excerpt};
 use crate::table::Rows;
 use crate::workload::Observation;
 
@@ -48,6 +48,16 @@ fn demo_counts_a_scale_up_or_down_only_once_the_replicas_are_ready() {
     assert!(!BROKERS.has_scaled_up_and_down(&[(1, 1), (4, 2), (1, 1)].map(seen)));
     assert!(!BROKERS.has_scaled_up_and_down(&[(4, 4), (1, 1)].map(seen)));
     assert!(!BROKERS.has_scaled_up_and_down(&[(1, 1), (4, 4), (1, 4)].map(seen)));
+}
+
+#[test]
+fn excerpt_of_describe_has_only_the_decisions_and_the_summary() {
+    let described = "Status:\n  Conditions:\n    Type: Ready\n  Decisions:\n    1 -> 2\n    2 -> 4\n  History: 1\n  \
+                     Summary: holding at 4\nEvents:\n  Normal\n";
+    assert_eq!(
+        excerpt(described),
+        "  Decisions:\n    1 -> 2\n    2 -> 4\n  Summary: holding at 4"
+    );
 }
 
 #[test]

@@ -4,6 +4,7 @@
 
 use crate::binaries::build::sources;
 use crate::binaries::{Program, Versions};
+use crate::isolation::require_own_network;
 use crate::plane::{ControlPlane, PlaneError};
 use crate::ports::free_address;
 use crate::process::{Process, ProcessSpec};
@@ -18,7 +19,7 @@ pub async fn flagger(plane: &ControlPlane, prometheus: &str) -> Result<Process, 
         format!("--metrics-server={prometheus}"),
         format!("--port={}", free_address().port()),
     ];
-    start(plane, Program::Flagger, &arguments).await
+    start(plane, Program::Flagger, &arguments)
 }
 
 /// Installs the CRDs of Argo Rollouts, and starts its controller.
@@ -40,11 +41,12 @@ pub async fn argo_rollouts(plane: &ControlPlane) -> Result<Process, PlaneError> 
         format!("--metricsPort={}", free_address().port()),
         format!("--healthzPort={}", free_address().port()),
     ];
-    start(plane, Program::ArgoRollouts, &arguments).await
+    start(plane, Program::ArgoRollouts, &arguments)
 }
 
-async fn start(plane: &ControlPlane, program: Program, arguments: &[String]) -> Result<Process, PlaneError> {
-    let [path] = Versions::Tested.locate_all([program]).await?;
+fn start(plane: &ControlPlane, program: Program, arguments: &[String]) -> Result<Process, PlaneError> {
+    require_own_network(program.name());
+    let path = Versions::Tested.locate(program)?;
     let name = program.name();
     let spec = ProcessSpec::new(name, path, plane.directory().join(format!("{name}.log")))
         .arg(format!("--kubeconfig={}", plane.kubeconfig_path().display()))

@@ -138,6 +138,15 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     Ok(ExitCode::from(u8::try_from(code).unwrap_or(1)))
 }
 
+/// Panics unless `.ci/own-network` has started this process. Call it before starting a server that listens on all
+/// interfaces.
+pub(crate) fn require_own_network(server: &str) {
+    assert!(
+        env::var_os("TESTKIT_OWN_NETWORK").is_some(),
+        "{server} listens on all interfaces, so it needs its own network namespace: run this suite with make"
+    );
+}
+
 /// Returns the name of the isolated command's cgroup, relative to the root of each hierarchy.
 pub fn cgroup() -> Result<String, IsolationError> {
     env::var(CGROUP).map_err(|_| IsolationError::NotIsolated)

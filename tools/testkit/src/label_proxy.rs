@@ -22,7 +22,7 @@ pub struct LabelProxy {
 impl LabelProxy {
     /// Starts a proxy in front of `upstream`, with its log in `directory`.
     pub async fn start(upstream: SocketAddr, directory: &Path) -> Result<Self, PlaneError> {
-        let [program] = Versions::Tested.locate_all([Program::PromLabelProxy]).await?;
+        let program = Versions::Tested.locate(Program::PromLabelProxy)?;
         let address = free_address();
         let spec = ProcessSpec::new("prom-label-proxy", program, directory.join("prom-label-proxy.log"))
             .args(["--label=namespace", "--query-param=namespace"])

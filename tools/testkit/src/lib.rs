@@ -10,7 +10,6 @@
 
 pub mod audit;
 pub mod auth_proxy;
-pub mod binaries;
 pub mod certificates;
 pub mod delivery;
 pub mod elasticsearch;
@@ -29,7 +28,6 @@ pub mod mqtt;
 pub mod node;
 pub mod operator;
 pub mod otlp;
-pub mod packages;
 pub mod plane;
 pub mod ports;
 pub mod process;
@@ -49,8 +47,9 @@ pub mod victoria_metrics;
 pub mod wait;
 
 mod background;
-mod cache;
 mod component;
 mod scratch;
 
 pub use http::install_crypto_provider;
+use servers::cache;
+pub use servers::{binaries, packages};

@@ -116,8 +116,8 @@ impl Cluster {
             Program::KubeProxy,
             Program::Coredns,
         ];
-        let [prometheus, kubelet, proxy, coredns] = Versions::Tested.locate_all(programs).await?;
-        let [registry] = Versions::Tested.locate_all([Program::Registry]).await?;
+        let [prometheus, kubelet, proxy, coredns] = Versions::Tested.locate_all(programs)?;
+        let registry = Versions::Tested.locate(Program::Registry)?;
 
         let prometheus = Image::from_program("localhost/prometheus", prometheus);
         let base = [

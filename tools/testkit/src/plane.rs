@@ -85,7 +85,7 @@ enum Pods {
     Pending,
     /// kube-scheduler binds pods to a fake node, and kwok marks them Ready.
     Fake,
-    /// kube-scheduler binds pods to the real kubelets that the caller starts.
+    /// kube-scheduler binds pods to the kubelets that the caller starts.
     Real,
 }
 
@@ -111,6 +111,13 @@ impl PlaneOptions {
     #[must_use]
     pub fn with_ready_pods(mut self) -> Self {
         self.pods = Pods::Fake;
+        self
+    }
+
+    /// Adds kube-scheduler, for the node of a [`crate::kubelet::Kubelet`]. Claims are not bound.
+    #[must_use]
+    pub fn with_scheduler(mut self) -> Self {
+        self.pods = Pods::Real;
         self
     }
 
@@ -155,7 +162,7 @@ pub struct ControlPlane {
     pub api_server: Component,
     /// The kube-controller-manager process.
     pub controller_manager: Component,
-    /// The kube-scheduler process, if started by [`PlaneOptions::with_ready_pods`].
+    /// The kube-scheduler process, unless pods stay Pending.
     pub scheduler: Option<Component>,
     /// The kwok process, if started by [`PlaneOptions::with_ready_pods`].
     pub kwok: Option<Component>,
@@ -181,8 +188,7 @@ impl ControlPlane {
         use Program::{Etcd, KubeApiserver, KubeControllerManager, Kubectl};
         let programs = options
             .versions
-            .locate_all([Etcd, KubeApiserver, KubeControllerManager, Kubectl])
-            .await?;
+            .locate_all([Etcd, KubeApiserver, KubeControllerManager, Kubectl])?;
         let [etcd, api_server, controller_manager, kubectl] = programs;
 
         let scratch = Scratch::new("testkit-plane-")?;
@@ -205,10 +211,10 @@ impl ControlPlane {
         let controller_manager = Component::spawn(spec.args(&options.controller_manager), probe)?;
         let scheduler = match options.pods {
             Pods::Pending => None,
-            Pods::Fake | Pods::Real => Some(spawn_scheduler(&commands, options.versions).await?),
+            Pods::Fake | Pods::Real => Some(spawn_scheduler(&commands, options.versions)?),
         };
         let kwok = match options.pods {
-            Pods::Fake => Some(spawn_kwok(&commands, options.versions).await?),
+            Pods::Fake => Some(spawn_kwok(&commands, options.versions)?),
             Pods::Pending | Pods::Real => None,
         };
 
@@ -378,15 +384,15 @@ impl ControlPlane {
     }
 }
 
-async fn spawn_scheduler(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
-    let [scheduler] = versions.locate_all([Program::KubeScheduler]).await?;
+fn spawn_scheduler(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
+    let scheduler = versions.locate(Program::KubeScheduler)?;
     let (spec, probe) = commands.scheduler(scheduler, free_address());
     Ok(Component::spawn(spec, probe)?)
 }
 
 /// Starts kwok, which marks pods Ready on the fake node.
-async fn spawn_kwok(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
-    let [kwok] = versions.locate_all([Program::Kwok]).await?;
+fn spawn_kwok(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
+    let kwok = versions.locate(Program::Kwok)?;
     let (spec, probe) = commands.kwok(kwok, free_address())?;
     Ok(Component::spawn(spec, probe)?)
 }

@@ -178,7 +178,7 @@ impl Prometheus {
     }
 
     async fn try_start(options: &PrometheusOptions) -> Result<Self, PrometheusError> {
-        let [prometheus] = options.versions.locate_all([Program::Prometheus]).await?;
+        let prometheus = options.versions.locate(Program::Prometheus)?;
         let scratch = Scratch::new("testkit-prometheus-")?;
         let directory = scratch.path();
         let data = directory.join("data");

@@ -23,7 +23,7 @@ pub struct Thanos {
 impl Thanos {
     /// Starts both processes, with their logs in `directory`. The sidecar requires that `prometheus` has external labels.
     pub async fn start(prometheus: &Prometheus, directory: &Path) -> anyhow::Result<Self> {
-        let [program] = Versions::Tested.locate_all([Program::Thanos]).await?;
+        let program = Versions::Tested.locate(Program::Thanos)?;
         let spawn = |command: &str, http: SocketAddr, grpc: SocketAddr, arguments: &[String]| {
             let spec = ProcessSpec::new("thanos", &program, directory.join(format!("thanos-{command}.log")))
                 .arg(command)

@@ -109,6 +109,7 @@ fn processes_with(orphan: u64) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "needs root: make test-isolation"]
 async fn isolated_command_leaves_no_processes_or_files_after_it_exits() {
     let orphan = orphan(1);
     let mut child = isolated(orphan, "exit 3");
@@ -124,6 +125,7 @@ async fn isolated_command_leaves_no_processes_or_files_after_it_exits() {
 }
 
 #[tokio::test]
+#[ignore = "needs root: make test-isolation"]
 async fn isolated_command_leaves_no_processes_after_its_runner_is_killed() {
     let orphan = orphan(2);
     let mut child = isolated(orphan, r#"sleep "$0""#);
@@ -137,6 +139,7 @@ async fn isolated_command_leaves_no_processes_after_its_runner_is_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs root: make test-isolation"]
 async fn isolated_command_leaves_no_processes_after_an_interrupt() {
     let orphan = orphan(3);
     let mut child = isolated(orphan, r#"sleep "$0""#);
@@ -152,6 +155,7 @@ async fn isolated_command_leaves_no_processes_after_an_interrupt() {
 
 /// The shell of `make cluster` exits at once without its standard input.
 #[test]
+#[ignore = "needs root: make test-isolation"]
 fn isolated_command_reads_the_standard_input() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_testkit"));
     command.args(["isolated", "sh"]).stderr(Stdio::piped());

@@ -221,6 +221,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn r13_grouped_recommendations_and_clean_handovers_never_shorten_a_window(
         (policy, replicas, script) in any_scenario(),
     ) {
@@ -244,6 +245,7 @@ proptest! {
 
     /// Runs one sequence of intervals repeatedly, with a crash at each possible point in turn.
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn r16_crash_at_any_point_never_makes_a_change_larger_or_a_scale_down_earlier(
         (policy, replicas, script) in any_scenario(), down in 1_usize..=12,
     ) {

@@ -36,6 +36,7 @@ const DEADLINE: Duration = Duration::from_mins(2);
 #[case::the_pod_is_recreated_during_the_drain(scenario::the_pod_is_recreated_during_the_drain())]
 #[case::departed_member_restarts_and_serves_alone(scenario::departed_member_restarts_and_serves_alone())]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn vernemq_simulator_behaves_as_the_model_predicts(#[case] scenario: Scenario) {
     replayed(&scenario, Brokers::open(&scenario.start).await).await;
 }
@@ -49,6 +50,7 @@ async fn vernemq_simulator_behaves_as_the_model_predicts(#[case] scenario: Scena
 #[case::the_commit_is_never_sent(scenario::the_commit_is_never_sent())]
 #[case::another_leader_takes_over_in_mid_leave(scenario::another_leader_takes_over_in_mid_leave())]
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn real_etcd_behaves_as_the_model_predicts(#[case] scenario: Scenario) {
     replayed(&scenario, Etcds::open(&scenario.start).await).await;
 }

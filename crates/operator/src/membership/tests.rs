@@ -143,6 +143,7 @@ async fn m15_operation_continued_by_a_newer_leader_is_left_alone() {
 /// Runs a leave once without a crash, to list its writes. Then kills the operator just before and just after each
 /// write.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-extended"]
 async fn leave_completes_wherever_the_operator_is_killed() {
     let mut whole = TestCluster::new(3);
     whole.until_steady(2).await;

@@ -80,6 +80,7 @@ fn start(directory: &Path, found: &Rabbitmq, address: SocketAddr) -> [Process; 2
 }
 
 #[tokio::test]
+#[ignore = "needs RabbitMQ: make test-rabbitmq"]
 async fn sidecar_works_with_the_functions_of_rabbitmq_4_3() {
     let found = tokio::task::spawn_blocking(Rabbitmq::locate).await.unwrap();
     let found = found.unwrap_or_else(|error| panic!("{error}"));

@@ -37,6 +37,7 @@ impl MemberCluster {
 }
 
 #[tokio::test]
+#[ignore = "needs RabbitMQ: make test-rabbitmq"]
 async fn queues_declared_during_a_leave_keep_their_messages() {
     let cluster = MemberCluster::rabbitmq("rabbitmq-traps", 3).await;
     cluster.wait_nodes(3).await;

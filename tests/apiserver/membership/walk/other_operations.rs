@@ -154,6 +154,7 @@ impl CrashCase {
 #[case::abort(Work::Abort)]
 #[case::forgetting(Work::Forgetting)]
 #[tokio::test]
+#[ignore = "slow: make test-crash-walk"]
 async fn killing_the_operator_at_any_step_of_an_operation_does_not_change_the_result(#[case] work: Work) {
     let cases = point::operations(work.effects()).into_iter();
     let cases: Vec<_> = cases.map(|points| (Cut::Killed, points)).collect();
@@ -166,6 +167,7 @@ async fn killing_the_operator_at_any_step_of_an_operation_does_not_change_the_re
 #[case::abort(Work::Abort)]
 #[case::forgetting(Work::Forgetting)]
 #[tokio::test]
+#[ignore = "slow: make test-crash-walk"]
 async fn m15_freezing_the_leader_at_any_step_of_an_operation_does_not_change_the_result(#[case] work: Work) {
     let (acts, writes): (Vec<_>, Vec<_>) = work.effects().iter().copied().partition(|effect| is_act(effect));
     let acts = acts.into_iter().flat_map(Point::both);

@@ -1,4 +1,4 @@
-//! A CLI for developers and the Makefile: builds the local control plane's programs, or starts a cluster to explore.
+//! A CLI for developers and the Makefile: builds the programs of a suite, or starts a cluster to explore.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -25,7 +25,7 @@ use tokio::sync::oneshot;
 #[derive(Debug, Parser)]
 #[command(name = "testkit")]
 enum Command {
-    /// Find or build every program and print its path.
+    /// Find or build the programs that a suite needs beside the control plane, and print their paths.
     Binaries {
         /// Include the programs of a real node.
         #[arg(long)]
@@ -77,7 +77,7 @@ fn main() -> anyhow::Result<ExitCode> {
 }
 
 fn binaries(node: bool, backends: bool, integrations: bool) -> anyhow::Result<()> {
-    let mut programs = Program::PLANE.to_vec();
+    let mut programs = Vec::new();
     if integrations {
         programs.extend(Program::INTEGRATIONS);
         println!("valkey {}", autoscaler_testkit::queues::servers()?.display());

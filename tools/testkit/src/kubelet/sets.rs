@@ -121,12 +121,7 @@ pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
         "testkit.metricautoscaler.dev/record": "8888",
         "testkit.metricautoscaler.dev/first-probed-at-once": "true",
     });
-    let mut set = set(options, &container, &annotations);
-    if !options.has_claims {
-        set["spec"]["volumeClaimTemplates"] = json!([]);
-        set["spec"]["template"]["spec"]["volumes"] = json!([{"name": "data", "emptyDir": {}}]);
-    }
-    set
+    set(options, &container, &annotations)
 }
 
 fn set(options: &SetOptions<'_>, container: &Value, annotations: &Value) -> Value {
@@ -140,7 +135,7 @@ fn set(options: &SetOptions<'_>, container: &Value, annotations: &Value) -> Valu
         start,
         ..
     } = options;
-    json!({
+    let mut set = json!({
         "apiVersion": "apps/v1",
         "kind": "StatefulSet",
         "metadata": {"name": name, "namespace": namespace},
@@ -158,6 +153,7 @@ fn set(options: &SetOptions<'_>, container: &Value, annotations: &Value) -> Valu
                     "tolerations": [{"key": super::TAINT, "operator": "Exists"}],
                     "terminationGracePeriodSeconds": 20,
                     "containers": [container],
+                    "volumes": [],
                 },
             },
             "volumeClaimTemplates": [{
@@ -165,5 +161,17 @@ fn set(options: &SetOptions<'_>, container: &Value, annotations: &Value) -> Valu
                 "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
             }],
         },
-    })
+    });
+    if !options.has_claims {
+        set["spec"]["volumeClaimTemplates"] = json!([]);
+        add_empty_dir(&mut set, "data");
+    }
+    set
+}
+
+fn add_empty_dir(set: &mut Value, name: &str) {
+    let volumes = set["spec"]["template"]["spec"]["volumes"].as_array_mut();
+    volumes
+        .expect("every set has a list of volumes")
+        .push(json!({"name": name, "emptyDir": {}}));
 }

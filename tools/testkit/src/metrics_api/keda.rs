@@ -11,6 +11,7 @@ use crate::binaries::build::{KEDA_VERSION, sources};
 use crate::binaries::{Program, Versions};
 use crate::component::{Component, Probe};
 use crate::http::client;
+use crate::isolation::require_own_network;
 use crate::plane::{ControlPlane, PlaneError};
 use crate::ports::free_address;
 use crate::process::ProcessSpec;
@@ -29,16 +30,17 @@ impl Keda {
     pub const VERSION: &str = KEDA_VERSION;
 
     /// Returns the paths of the operator, the adapter and the CRD folder. The first call takes minutes to build them.
-    pub async fn locate() -> Result<[PathBuf; 3], PlaneError> {
+    pub fn locate() -> Result<[PathBuf; 3], PlaneError> {
         let programs = [Program::KedaOperator, Program::KedaAdapter];
-        let [operator, adapter] = Versions::Tested.locate_all(programs).await?;
+        let [operator, adapter] = Versions::Tested.locate_all(programs)?;
         let sources = sources("keda", "github.com/kedacore/keda/v2")?;
         Ok([operator, adapter, sources.join("config/crd/bases")])
     }
 
     /// Installs KEDA's CRDs, starts KEDA with `kubeconfig`, and waits until its metrics API is available.
     pub async fn start(plane: &ControlPlane, kubeconfig: &Path) -> Result<Self, PlaneError> {
-        let [operator, adapter, definitions] = Self::locate().await?;
+        require_own_network("KEDA");
+        let [operator, adapter, definitions] = Self::locate()?;
         plane.install_definitions(&definitions).await?;
         let (keys, service, probes) = (keys(plane)?, free_address(), free_address());
         let spec = |name: &str, program| {

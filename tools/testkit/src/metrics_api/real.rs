@@ -75,7 +75,7 @@ pub(super) async fn serve(
     arguments: &[&str],
     apis: &[(&str, &str)],
 ) -> Result<Component, PlaneError> {
-    let [path] = Versions::Tested.locate_all([program]).await?;
+    let path = Versions::Tested.locate(program)?;
     let name = program.name();
     let spec = ProcessSpec::new(name, path, plane.directory().join(format!("{name}.log")));
     let kubeconfigs = [

@@ -24,7 +24,7 @@ pub struct Monitoring {
 impl Monitoring {
     /// Starts kube-state-metrics and Prometheus, and waits until both are ready.
     pub async fn start(Cluster { plane, machines, .. }: &Cluster) -> Result<Self, NodeError> {
-        let [program] = Versions::Tested.locate_all([Program::KubeStateMetrics]).await?;
+        let program = Versions::Tested.locate(Program::KubeStateMetrics)?;
         let (port, name) = (free_address().port(), Program::KubeStateMetrics.name());
         let address = format!("{PROGRAM_ADDRESS}:{port}");
         let spec = ProcessSpec::new(name, program, plane.directory().join(format!("{name}.log"))).args([

@@ -47,7 +47,7 @@ pub(super) async fn write(
     if history.is_empty() {
         return Ok(());
     }
-    let [promtool] = versions.locate_all([Program::Promtool]).await?;
+    let promtool = versions.locate(Program::Promtool)?;
     let file = directory.join("history.txt");
     fs::write(&file, open_metrics(history))?;
     let mut command = Command::new(promtool);

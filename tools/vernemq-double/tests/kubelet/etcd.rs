@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
+#[ignore = "slow, and tests only a test tool: make test-extended"]
 async fn three_etcd_pods_form_a_cluster_and_keep_written_keys() {
     let node = TestNode::new("etcd").await;
-    let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
+    let program = Versions::default().locate(Program::Etcd).unwrap();
     let options = SetOptions {
         when_scaled: "Delete",
         ..node.options(1)

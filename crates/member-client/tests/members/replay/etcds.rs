@@ -34,7 +34,7 @@ pub(crate) struct Etcds {
 impl Etcds {
     /// Starts as many members as the model has replicas.
     pub(crate) async fn open(start: &Cluster) -> Self {
-        let [program] = Versions::Tested.locate_all([Program::Etcd]).await.unwrap();
+        let program = Versions::default().locate(Program::Etcd).unwrap();
         let mut etcds = Self {
             program,
             operator: Operator::new("etcd", "etcd"),

@@ -104,6 +104,7 @@ fn delete(object: &mut Value) {
 
 /// The profile's `totalSeconds` is one hour, and the operation is stuck because scale writes are rejected.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-extended"]
 async fn m13_finalizer_is_removed_at_the_deadline_with_a_warning_event_on_the_target() {
     let mut cluster = TestCluster::new(3);
     cluster.server.reject_writes("/scale", 403);

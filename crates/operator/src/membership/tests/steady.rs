@@ -106,12 +106,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn m20_constant_load_reaches_its_replica_count_without_reversing_direction(scenario in scenario()) {
         leads_straight(&scenario, "vernemq", scenario.then)?;
     }
 
     /// etcd allows 3, 5, 7 or 9 members.
     #[test]
+    #[ignore = "slow: make test-extended"]
     fn m20_constant_load_reaches_an_allowed_member_count_without_reversing_direction(scenario in scenario()) {
         let allowed = |size: u32| size.max(3) | 1;
         let scenario = Scenario { replicas: allowed(scenario.replicas), ..scenario };

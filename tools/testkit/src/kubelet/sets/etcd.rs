@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::example::{Example, environment};
-use super::{SetOptions, set};
+use super::{SetOptions, add_empty_dir, set};
 use crate::certificates::Authority;
 
 /// Extra etcd settings: long timeouts because the machine may be compiling, and no fsync because durability is not
@@ -73,7 +73,7 @@ pub fn etcd(
         "testkit.metricautoscaler.dev/stable-address": "true",
     });
     let mut set = set(options, &container, &annotations);
-    set["spec"]["template"]["spec"]["volumes"] = json!([{"name": "config", "emptyDir": {}}]);
+    add_empty_dir(&mut set, "config");
     set["spec"]["podManagementPolicy"] = example.management();
     Ok(set)
 }

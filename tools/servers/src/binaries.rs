@@ -1,19 +1,22 @@
 //! Locates the programs that tests run (`kube-apiserver`, `prometheus`, …), and obtains those that are missing.
 //!
-//! The search order is: the directory `KUBEBUILDER_ASSETS`, the PATH, a conda-forge or Debian package, and finally a
-//! cached build from pinned Go modules (`tools/*/go.mod` in this crate). Nothing is installed system-wide, and
-//! `target/` is never touched.
+//! The search order is the directory `KUBEBUILDER_ASSETS`, the cache, and the PATH. A program that is in none of them
+//! comes from a package, from its official release, or from pinned Go modules: see `source.rs`.
 
-pub(crate) mod build;
+pub mod build;
 mod prebuilt;
+mod release;
 mod search;
+mod source;
 
-use std::io;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::ExitStatus;
+use std::sync::{Mutex, PoisonError};
 
-use crate::cache;
+use crate::cache::{self, print_progress};
+use crate::packages::PackageError;
 use search::Wanted;
+use source::Source;
 
 /// A program of the local control plane, or of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -65,36 +68,49 @@ pub enum Program {
 }
 
 /// The versions of a program that the caller accepts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Versions {
-    /// Only the newest versions that the project is tested with. They are built from source.
+    /// Only the newest versions that the project is tested with.
     Tested,
-    /// Every version that the operator supports.
+    /// Every version that the operator supports, and that the tests work with.
     Supported,
+    /// The supported versions, and etcd 3.4, which is enough for pods without volume claims.
+    Demo,
 }
 
 impl Default for Versions {
-    /// Returns `Supported` if `TESTKIT_SERVERS` is `prebuilt`, as in `make test`, and otherwise `Tested`.
+    /// Returns `Tested` if `TESTKIT_SERVERS` is `newest`, and otherwise `Supported`.
     fn default() -> Self {
         match std::env::var("TESTKIT_SERVERS").as_deref() {
-            Ok("prebuilt") => Self::Supported,
-            Ok("newest") | Err(_) => Self::Tested,
+            Ok("prebuilt") | Err(_) => Self::Supported,
+            Ok("newest") => Self::Tested,
             Ok(other) => panic!("SERVERS must be `prebuilt` or `newest`, not `{other}`"),
         }
     }
 }
 
 impl Program {
-    /// The programs of the local control plane, ordered so that a first build yields something usable early.
+    /// The programs of the local control plane. Those that usually need a build come last, so that a failure to get
+    /// one of the others is reported early.
     pub const PLANE: [Self; 8] = [
-        Self::Etcd,
         Self::KubeApiserver,
         Self::KubeControllerManager,
         Self::KubeScheduler,
         Self::Kubectl,
-        Self::Kwok,
         Self::Prometheus,
         Self::Promtool,
+        Self::Etcd,
+        Self::Kwok,
+    ];
+
+    /// The programs that the demo runs.
+    pub const DEMO: [Self; 6] = [
+        Self::KubeApiserver,
+        Self::KubeControllerManager,
+        Self::KubeScheduler,
+        Self::Kubectl,
+        Self::Prometheus,
+        Self::Etcd,
     ];
 
     /// The additional programs that a real node needs.
@@ -168,12 +184,13 @@ impl Program {
             ) => Wanted::from(1, 30),
             // The API server requests watch progress, which etcd 3.4 lacks. With 3.4, a pod waits a minute for its
             // volume.
-            (Self::Etcd, _) => Wanted::from(3, 5),
+            (Self::Etcd, Versions::Tested | Versions::Supported) => Wanted::from(3, 5),
+            (Self::Etcd, Versions::Demo) => Wanted::from(3, 4),
             // The kwok Stage manifests use `steps`.
             (Self::Kwok, _) => Wanted::from(0, 7),
             // Tests rely on the PromQL of 3.x: left-open ranges, and `infos` in addition to `warnings`.
             (Self::Prometheus | Self::Promtool, Versions::Tested) => Wanted::from(3, 0),
-            (Self::Prometheus | Self::Promtool, Versions::Supported) => Wanted::from(2, 42),
+            (Self::Prometheus | Self::Promtool, Versions::Supported | Versions::Demo) => Wanted::from(2, 42),
             (Self::PromLabelProxy, _) => Wanted::from(0, 16),
             (Self::Coredns, _) => Wanted::from(1, 8),
             (Self::Registry, _) => Wanted::from(0, 20),
@@ -193,39 +210,23 @@ impl Program {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BinaryError {
-    /// The program must be built, but Go is not installed.
+    /// No source provided the program.
     #[error(
-        "{program} {wanted} is missing: install Go >= 1.26.4 to have it built, put it on the PATH, or set \
-         KUBEBUILDER_ASSETS to a directory that contains it"
+        "{program} {wanted} is missing, and each source of it failed:\n  {}\nFix one of these causes, or put {program} \
+         on the PATH or into the directory KUBEBUILDER_ASSETS",
+        causes.join("\n  ")
     )]
-    NoGo {
+    Missing {
         /// The name of the missing program.
         program: &'static str,
         /// The acceptable versions.
         wanted: String,
+        /// Each source, with the cause of its failure.
+        causes: Vec<String>,
     },
     /// No environment variable names a cache directory.
     #[error("no cache directory for built programs: set METRICAUTOSCALER_CACHE, XDG_CACHE_HOME or HOME")]
     NoCache,
-    /// The cache could not be written.
-    #[error("failed to write to the cache {}", path.display())]
-    Cache {
-        /// The file or directory that could not be written.
-        path: PathBuf,
-        /// The underlying I/O error.
-        #[source]
-        source: io::Error,
-    },
-    /// The build failed.
-    #[error("failed to build {program} from Go modules ({status}): {output}")]
-    Build {
-        /// The name of the program.
-        program: &'static str,
-        /// The compiler's exit status.
-        status: ExitStatus,
-        /// The last lines of the compiler's output.
-        output: String,
-    },
 }
 
 impl Versions {
@@ -238,37 +239,66 @@ impl Versions {
         ))
     }
 
-    /// Returns the path of `program`, unpacking or building it if necessary.
+    /// Returns the path of `program`, and obtains it first if necessary.
     ///
     /// Blocks the thread. A first build takes minutes and reports its progress on standard error.
     pub fn locate(self, program: Program) -> Result<PathBuf, BinaryError> {
+        // A search runs the program to read its version, which is too slow to repeat in every test.
+        static FOUND: Mutex<BTreeMap<(Program, Versions), PathBuf>> = Mutex::new(BTreeMap::new());
+        let found = || FOUND.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(path) = found().get(&(program, self)) {
+            return Ok(path.clone());
+        }
+        let path = self.find_or_fetch(program)?;
+        found().insert((program, self), path.clone());
+        Ok(path)
+    }
+
+    fn find_or_fetch(self, program: Program) -> Result<PathBuf, BinaryError> {
         if let Some(path) = search::in_assets(program, self) {
+            return Ok(path);
+        }
+        let cache = cache::directory().ok_or(BinaryError::NoCache)?;
+        let sources = Source::all(program, self);
+        if let Some(path) = sources.iter().find_map(|source| source.cached(program, self, &cache)) {
             return Ok(path);
         }
         if let Some(path) = search::on_path(program, self) {
             return Ok(path);
         }
-        let cache = cache::directory().ok_or(BinaryError::NoCache)?;
-        if let Some(path) = prebuilt::locate(program, self, &cache) {
-            return Ok(path);
+        let mut causes = Vec::new();
+        for source in sources {
+            let fetched = source.fetch(&cache);
+            if let Some(path) = source.cached(program, self, &cache) {
+                return Ok(path);
+            }
+            let cause = match &fetched {
+                Ok(()) => format!(
+                    "{}: has no usable {} {}",
+                    source.name(),
+                    program.name(),
+                    program.wanted(self)
+                ),
+                Err(error) => format!("{}: {error}", source.name()),
+            };
+            if !matches!(fetched, Err(PackageError::NotInstalled(_))) {
+                print_progress(&format!("  {cause}"));
+            }
+            causes.push(cause);
         }
-        let go_build = build::GoBuild::new(program);
-        let cached = go_build.cached(&cache);
-        if !cached.is_file() {
-            go_build.build(&cached, self)?;
-        }
-        Ok(cached)
+        Err(BinaryError::Missing {
+            program: program.name(),
+            wanted: program.wanted(self).to_string(),
+            causes,
+        })
     }
 
-    /// Runs [`Versions::locate`] for several programs on a blocking thread.
-    pub async fn locate_all<const N: usize>(self, programs: [Program; N]) -> Result<[PathBuf; N], BinaryError> {
-        let located = tokio::task::spawn_blocking(move || {
-            let mut paths = [const { PathBuf::new() }; N];
-            for (path, program) in paths.iter_mut().zip(programs) {
-                *path = self.locate(program)?;
-            }
-            Ok(paths)
-        });
-        located.await.expect("locating binaries does not panic")
+    /// Runs [`Versions::locate`] for several programs.
+    pub fn locate_all<const N: usize>(self, programs: [Program; N]) -> Result<[PathBuf; N], BinaryError> {
+        let mut paths = [const { PathBuf::new() }; N];
+        for (path, program) in paths.iter_mut().zip(programs) {
+            *path = self.locate(program)?;
+        }
+        Ok(paths)
     }
 }

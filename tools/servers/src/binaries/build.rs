@@ -9,8 +9,9 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{BinaryError, Program, Versions};
+use super::Program;
 use crate::cache::{lock, print_progress};
+use crate::packages::{PackageError, output, run};
 
 /// The interval between progress messages during a build.
 const PROGRESS: Duration = Duration::from_secs(15);
@@ -32,8 +33,8 @@ struct Module {
 static KUBERNETES: Module = Module {
     folder: "kubernetes",
     version: "v1.36.3",
-    go_mod: include_str!("../../tools/kubernetes/go.mod"),
-    go_sum: include_str!("../../tools/kubernetes/go.sum"),
+    go_mod: include_str!("../../go/kubernetes/go.mod"),
+    go_sum: include_str!("../../go/kubernetes/go.sum"),
     tags: "",
     ldflags: "-s -w -X k8s.io/component-base/version.gitVersion=v1.36.3 -X k8s.io/component-base/version.gitMajor=1 \
               -X k8s.io/component-base/version.gitMinor=36 -X sigs.k8s.io/kwok/pkg/consts.Version=v0.8.0",
@@ -44,8 +45,8 @@ static KUBERNETES: Module = Module {
 static PROMETHEUS: Module = Module {
     folder: "prometheus",
     version: "v3.13.5",
-    go_mod: include_str!("../../tools/prometheus/go.mod"),
-    go_sum: include_str!("../../tools/prometheus/go.sum"),
+    go_mod: include_str!("../../go/prometheus/go.mod"),
+    go_sum: include_str!("../../go/prometheus/go.sum"),
     tags: "remove_all_sd,enable_kubernetes_sd",
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=3.13.5 -X k8s.io/client-go/pkg/version.gitVersion=v0.9.0",
 };
@@ -53,8 +54,8 @@ static PROMETHEUS: Module = Module {
 static PROM_LABEL_PROXY: Module = Module {
     folder: "prom-label-proxy",
     version: "v0.16.0",
-    go_mod: include_str!("../../tools/prom-label-proxy/go.mod"),
-    go_sum: include_str!("../../tools/prom-label-proxy/go.sum"),
+    go_mod: include_str!("../../go/prom-label-proxy/go.mod"),
+    go_sum: include_str!("../../go/prom-label-proxy/go.sum"),
     tags: "",
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.16.0",
 };
@@ -62,8 +63,8 @@ static PROM_LABEL_PROXY: Module = Module {
 static COREDNS: Module = Module {
     folder: "coredns",
     version: "v1.15.0",
-    go_mod: include_str!("../../tools/coredns/go.mod"),
-    go_sum: include_str!("../../tools/coredns/go.sum"),
+    go_mod: include_str!("../../go/coredns/go.mod"),
+    go_sum: include_str!("../../go/coredns/go.sum"),
     tags: "",
     ldflags: "-s -w",
 };
@@ -71,8 +72,8 @@ static COREDNS: Module = Module {
 static REGISTRY: Module = Module {
     folder: "registry",
     version: "v0.22.1",
-    go_mod: include_str!("../../tools/registry/go.mod"),
-    go_sum: include_str!("../../tools/registry/go.sum"),
+    go_mod: include_str!("../../go/registry/go.mod"),
+    go_sum: include_str!("../../go/registry/go.sum"),
     tags: "",
     ldflags: "-s -w",
 };
@@ -88,8 +89,8 @@ static KUBE_STATE_METRICS: Module = Module {
 static KEDA: Module = Module {
     folder: "keda",
     version: KEDA_VERSION,
-    go_mod: include_str!("../../tools/keda/go.mod"),
-    go_sum: include_str!("../../tools/keda/go.sum"),
+    go_mod: include_str!("../../go/keda/go.mod"),
+    go_sum: include_str!("../../go/keda/go.sum"),
     tags: "",
     ldflags: "-s -w -X github.com/kedacore/keda/v2/version.Version=2.20.2",
 };
@@ -97,8 +98,8 @@ static KEDA: Module = Module {
 static PROMETHEUS_ADAPTER: Module = Module {
     folder: "prometheus-adapter",
     version: "v0.12.0",
-    go_mod: include_str!("../../tools/prometheus-adapter/go.mod"),
-    go_sum: include_str!("../../tools/prometheus-adapter/go.sum"),
+    go_mod: include_str!("../../go/prometheus-adapter/go.mod"),
+    go_sum: include_str!("../../go/prometheus-adapter/go.sum"),
     tags: "",
     ldflags: "-s -w",
 };
@@ -106,8 +107,8 @@ static PROMETHEUS_ADAPTER: Module = Module {
 static THANOS: Module = Module {
     folder: "thanos",
     version: "v0.42.4",
-    go_mod: include_str!("../../tools/thanos/go.mod"),
-    go_sum: include_str!("../../tools/thanos/go.sum"),
+    go_mod: include_str!("../../go/thanos/go.mod"),
+    go_sum: include_str!("../../go/thanos/go.sum"),
     tags: "slicelabels",
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.42.4",
 };
@@ -115,8 +116,8 @@ static THANOS: Module = Module {
 static FLAGGER: Module = Module {
     folder: "flagger",
     version: "v1.44.0",
-    go_mod: include_str!("../../tools/flagger/go.mod"),
-    go_sum: include_str!("../../tools/flagger/go.sum"),
+    go_mod: include_str!("../../go/flagger/go.mod"),
+    go_sum: include_str!("../../go/flagger/go.sum"),
     tags: "",
     ldflags: "-s -w -X github.com/fluxcd/flagger/pkg/version.VERSION=1.44.0",
 };
@@ -125,13 +126,14 @@ static FLAGGER: Module = Module {
 static ARGO_ROLLOUTS: Module = Module {
     folder: "argo-rollouts",
     version: "v1.10.1",
-    go_mod: include_str!("../../tools/argo-rollouts/go.mod"),
-    go_sum: include_str!("../../tools/argo-rollouts/go.sum"),
+    go_mod: include_str!("../../go/argo-rollouts/go.mod"),
+    go_sum: include_str!("../../go/argo-rollouts/go.sum"),
     tags: "",
     ldflags: "-s -w -X github.com/argoproj/argo-rollouts/utils/version.version=1.10.1",
 };
 
-pub(crate) const KEDA_VERSION: &str = "v2.20.2";
+/// The pinned version of KEDA.
+pub const KEDA_VERSION: &str = "v2.20.2";
 
 /// The etcd version that the API server's client is tested with in the pinned Kubernetes release.
 const ETCD: &str = "v3.6.8";
@@ -147,7 +149,7 @@ pub(super) struct GoBuild {
     program: Program,
     module: &'static Module,
     package: &'static str,
-    version: &'static str,
+    pub(super) version: &'static str,
     /// The build time on two cores with an empty Go cache, shown when the build starts.
     estimate: &'static str,
 }
@@ -258,51 +260,40 @@ impl GoBuild {
             .join(self.program.name())
     }
 
-    pub(super) fn build(&self, target: &Path, versions: Versions) -> Result<(), BinaryError> {
+    pub(super) fn build(&self, cache: &Path) -> Result<(), PackageError> {
+        let target = self.cached(cache);
         let folder = target.parent().expect("a cached program lies in a folder of the cache");
-        let failed = |source| BinaryError::Cache {
-            path: folder.to_owned(),
-            source,
-        };
-        let _lock = lock(folder).map_err(failed)?;
+        let _lock = lock(folder)?;
         if target.is_file() {
             return Ok(()); // The previous lock holder has built it.
         }
         let name = self.program.name();
         let temporary = folder.join(format!(".{name}.{}", std::process::id()));
-        let built = self
-            .compile(&temporary, versions)
-            .and_then(|()| fs::rename(&temporary, target).map_err(failed));
-        if built.is_err() {
+        if let Err(error) = self.compile(&temporary) {
             let _ = fs::remove_file(&temporary);
+            return Err(error);
         }
-        built
+        Ok(fs::rename(&temporary, &target)?)
     }
 
-    fn compile(&self, output: &Path, versions: Versions) -> Result<(), BinaryError> {
+    fn compile(&self, output: &Path) -> Result<(), PackageError> {
         let (name, version) = (self.program.name(), self.version);
         let started = Instant::now();
-        let mut go = self.command(output).spawn().map_err(|_| BinaryError::NoGo {
-            program: name,
-            wanted: self.program.wanted(versions).to_string(),
-        })?;
+        let mut go = self
+            .command(output)
+            .spawn()
+            .map_err(|_| PackageError::NotInstalled("go"))?;
         print_progress(&format!(
             "building {name} {version} from Go modules (first time only, about {}) ...",
             self.estimate
         ));
         let messages = watch(name, go.stderr.take().expect("the compiler's standard error is piped"));
-        let status = go.wait().map_err(|source| BinaryError::Cache {
-            path: output.to_owned(),
-            source,
-        })?;
-        if !status.success() {
+        if !go.wait()?.success() {
             let downloading = |line: &&str| line.starts_with("go: downloading");
             let messages: Vec<_> = messages.lines().filter(|line| !downloading(line)).collect();
-            let output = messages[messages.len().saturating_sub(LAST_LINES)..].join("; ");
-            return Err(BinaryError::Build {
-                program: name,
-                status,
-                output,
+            return Err(PackageError::Program {
+                program: "go".to_owned(),
+                stderr: messages[messages.len().saturating_sub(LAST_LINES)..].join("; "),
             });
         }
         print_progress(&format!("built {name} {version} in {} s", started.elapsed().as_secs()));
@@ -314,7 +305,7 @@ impl GoBuild {
             folder, tags, ldflags, ..
         } = self.module;
         let mut go = Command::new("go");
-        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools").join(folder))
+        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go").join(folder))
             // Compiler processes are short-lived, and disabling garbage collection saves a third of their time.
             .envs([("GOGC", "off"), ("GOMEMLIMIT", "2GiB")])
             .args(["build", "-trimpath", "-mod=readonly", "-buildvcs=false"])
@@ -330,14 +321,16 @@ impl GoBuild {
     }
 }
 
-/// Returns the directory with the source code of a Go module that `tools/<folder>/go.mod` pins.
-pub(crate) fn sources(folder: &str, module: &str) -> io::Result<PathBuf> {
-    let mut go = Command::new("go");
-    go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools").join(folder));
-    let output = go.args(["mod", "download", "-json", module]).output()?;
-    let module: serde_json::Value = serde_json::from_slice(&output.stdout)?;
-    let directory = module["Dir"].as_str().map(PathBuf::from);
-    directory.ok_or_else(|| io::Error::other(module.to_string()))
+/// Returns the directory with the source code of a Go module that `go/<folder>/go.mod` pins.
+pub fn sources(folder: &str, module: &str) -> io::Result<PathBuf> {
+    let go = || {
+        let mut go = Command::new("go");
+        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go").join(folder));
+        go
+    };
+    run(go().args(["mod", "download", module])).map_err(io::Error::other)?;
+    let directory = output(go().args(["list", "-m", "-f", "{{.Dir}}", module])).map_err(io::Error::other)?;
+    Ok(directory.trim_end().into())
 }
 
 /// Returns the compiler's standard error once it exits, and prints progress messages meanwhile.

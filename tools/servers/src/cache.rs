@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the cache directory, based on the first of `METRICAUTOSCALER_CACHE`, `XDG_CACHE_HOME` and `HOME` that is
 /// set.
-pub(crate) fn directory() -> Option<PathBuf> {
+pub fn directory() -> Option<PathBuf> {
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let explicit = || variable("METRICAUTOSCALER_CACHE");
     let standard = || variable("XDG_CACHE_HOME").map(|path| path.join("metricautoscaler"));
@@ -16,7 +16,7 @@ pub(crate) fn directory() -> Option<PathBuf> {
 }
 
 /// Takes the exclusive write lock on `folder`. Dropping the returned file releases the lock.
-pub(crate) fn lock(folder: &Path) -> io::Result<File> {
+pub fn lock(folder: &Path) -> io::Result<File> {
     fs::create_dir_all(folder)?;
     let path = folder.join(".lock");
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(path)?;
@@ -31,16 +31,13 @@ pub(crate) fn lock(folder: &Path) -> io::Result<File> {
 }
 
 /// Returns `folder/root` if it has been filled completely.
-pub(crate) fn filled(folder: &Path) -> Option<PathBuf> {
+pub fn filled(folder: &Path) -> Option<PathBuf> {
     folder.join(".whole").exists().then(|| folder.join("root"))
 }
 
 /// Returns `folder/root`, first running `fill` unless an earlier call completed. Leftovers of an interrupted attempt
 /// are removed.
-pub(crate) fn fill_once<E: From<io::Error>>(
-    folder: &Path,
-    fill: impl FnOnce(&Path) -> Result<(), E>,
-) -> Result<PathBuf, E> {
+pub fn fill_once<E: From<io::Error>>(folder: &Path, fill: impl FnOnce(&Path) -> Result<(), E>) -> Result<PathBuf, E> {
     if let Some(root) = filled(folder) {
         return Ok(root);
     }
@@ -57,6 +54,6 @@ pub(crate) fn fill_once<E: From<io::Error>>(
 }
 
 /// Writes a line directly to standard error, bypassing the test harness, which would buffer it until the test ends.
-pub(crate) fn print_progress(line: &str) {
+pub fn print_progress(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }

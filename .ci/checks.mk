@@ -1,0 +1,93 @@
+# The formatter, the linters, and the checks of generated files and dependencies. The Makefile includes this file.
+
+##@ Before a commit
+
+.PHONY: fmt
+fmt: toolchain ## Format the code
+	$(CARGO) fmt --all
+
+.PHONY: fmt-check
+fmt-check: toolchain ## Check the format
+	$(CARGO) fmt --all --check
+
+.PHONY: lint
+lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run actionlint on the workflows, shellcheck and ruff on the scripts, and clippy; warnings are errors
+	@$(WITH_TOOLS) actionlint
+	@$(WITH_TOOLS) shellcheck .ci/{own-network,pack-plugin,prerequisites,run,rust-stand-in,zig-cc} tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
+	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools/queues
+	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
+
+.PHONY: doc
+doc: toolchain ## Build the documentation of the crates, warnings are errors
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps
+
+# The RustSec advisory database, which needs network access.
+ADVISORIES := https://github.com/RustSec/advisory-db
+
+# Pinned, because another version may report different findings.
+CARGO_DENY := cargo-deny-0.19.0
+DENY := $(CACHE)/tools/$(CARGO_DENY)/bin/cargo-deny
+
+$(DENY):
+	@echo "getting cargo-deny (once: some seconds from conda-forge, else some minutes from its source)"
+	@folder=$(CACHE)/tools/$(CARGO_DENY); rm -rf $$folder; \
+	$(CONDA_FORGE) --prefix $$folder $(subst deny-,deny=,$(CARGO_DENY)) >/dev/null 2>&1 \
+		|| $(CARGO) install --locked --quiet --debug --root $$folder $(subst deny-,deny@,$(CARGO_DENY))
+
+.PHONY: deny
+deny: toolchain $(DENY) ## Check the dependencies' licenses, bans and sources, and advisories if their database is reachable
+	$(DENY) --log-level error check --hide-inclusion-graph licenses bans sources
+	@if timeout 30 git ls-remote --exit-code --quiet $(ADVISORIES) HEAD >/dev/null 2>&1; then \
+		echo $(DENY) check advisories; $(DENY) --log-level error check advisories; \
+	else echo "known vulnerabilities are NOT checked: $(ADVISORIES) is not reachable"; fi
+
+CARGO_SEMVER_CHECKS := cargo-semver-checks-0.51.0
+SEMVER_CHECKS := $(CACHE)/tools/$(CARGO_SEMVER_CHECKS)/bin/cargo-semver-checks
+
+$(SEMVER_CHECKS):
+	@echo "building cargo-semver-checks (once, about 10 minutes on two cores)"
+	@$(CARGO) install --locked --quiet --debug --root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
+
+# As a minor release, because a new minor version before 1.0 would otherwise allow every break.
+.PHONY: semver
+semver: toolchain $(SEMVER_CHECKS) ## Check that code written for the previous release's autoscaler-api and autoscaler-core still compiles
+	@$(FETCH_PREVIOUS)
+	$(SEMVER_CHECKS) semver-checks --package autoscaler-api --package autoscaler-core --baseline-rev $(PREVIOUS) --release-type minor
+
+# zig compiles ring's C code, because it has the C headers of macOS and Windows.
+ZIG_VERSION := 0.14.1
+ZIG := $(CACHE)/tools/zig-$(ZIG_VERSION)
+
+$(ZIG):
+	@$(call packages,pip3,python3-pip)
+	@rm -rf $@.new && pip3 install --quiet --target $@.new ziglang==$(ZIG_VERSION) && mv $@.new $@
+
+# $(call check-for,RUST_TARGET,ZIG_TARGET)
+check-for = rustup --quiet target add $(1) && ZIG=$(ZIG)/ziglang/zig ZIG_TARGET=$(2) TARGET_CC=$(abspath $(CI_DIR))/zig-cc TARGET_AR=ar \
+	$(CARGO) check --locked --target $(1)
+
+.PHONY: check-other-systems
+check-other-systems: toolchain $(ZIG) ## Type-check the operator and the plugin for macOS, and the plugin for Windows
+	$(call check-for,aarch64-apple-darwin,aarch64-macos) --package kubectl-mas --package metric-autoscaler
+	$(call check-for,x86_64-pc-windows-gnu,x86_64-windows-gnu) --package kubectl-mas
+
+.PHONY: xtask
+xtask: toolchain
+	@echo "building xtask (the first build takes a few minutes)"
+	@$(BUILD) --bin xtask
+
+.PHONY: generate
+generate: xtask ## Write crds/ and the generated pages of docs/reference from the types
+	@$(PROGRAMS)/xtask generate
+
+.PHONY: verify
+verify: xtask tool-helm tool-kubectl ## Check generated files, the chart, the operator's layers, the rules' tests, and the docs' links and test markers
+	@$(WITH_TOOLS) $(PROGRAMS)/xtask check
+
+.PHONY: presubmit
+presubmit: ## Run the checks and the main suites that need no root
+	@$(EACH); each fmt-check lint doc verify deny test test-extended test-side-by-side test-membership test-crash-walk
+
+.PHONY: clean
+clean: ## Remove cargo's build output; the cache of servers and tools stays
+	$(CARGO) clean

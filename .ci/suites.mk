@@ -1,0 +1,239 @@
+# The test suites, benchmarks and fuzzers. The Makefile includes this file.
+
+# `prebuilt` accepts every supported version of a server. `newest` requires the newest tested versions, as all other
+# suites do.
+SERVERS ?= prebuilt
+export TESTKIT_SERVERS = newest
+test-unit test-apiserver test-shared replay-time: export TESTKIT_SERVERS = $(SERVERS)
+
+##@ The two tiers of tests
+
+# Defines the shell function `each TARGET...`, which runs every target even if one fails, and prints the seconds of each.
+EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
+	$(MAKE) --no-print-directory --keep-going $$suite || code=1; echo "make $$suite took $$((SECONDS - began)) s"; done; return $$code; }
+
+.PHONY: test-ci
+test-ci: ## The checks and suites that CI runs on every push (about 50 minutes on a fresh machine)
+	@$(call packages,curl,curl)
+	@$(EACH); each fmt-check deny verify lint test test-extended test-isolation test-shared test-side-by-side test-membership test-oldest
+
+.PHONY: test-all
+test-all: export SERVERS := newest
+test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; almost three hours)
+	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
+	$(EACH); each doc semver check-other-systems test test-extended test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
+
+##@ Single suites
+
+.PHONY: programs
+programs: prerequisites ## Build the operator and the testkit, which runs a local control plane
+	@$(BUILD) --bins
+
+.PHONY: binaries
+binaries: prerequisites ## Build those programs, and meanwhile get etcd, kube-apiserver, Prometheus and the other servers
+	@$(WITH_SERVERS) tests $(BUILD) --bins
+
+# One build of all tests keeps every core busy. It includes the programs that they run.
+.PHONY: test-programs
+test-programs: prerequisites
+	@$(WITH_SERVERS) tests $(CARGO) build --locked --workspace --tests
+
+.PHONY: test-unit
+test-unit: test-programs ## Run the unit, property and crate tests
+	$(CARGO) test --locked --workspace --exclude acceptance --no-fail-fast -- $(FILTER)
+
+# Runs only the tests whose names contain this text.
+FILTER ?=
+
+.PHONY: test-apiserver
+test-apiserver: test-programs ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
+	$(CARGO) test --locked --workspace --test apiserver -- $(FILTER)
+
+.PHONY: test-extended
+test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
+	@# The model check visits millions of states.
+	$(CARGO) test --locked --workspace --test faults --test interleavings --no-fail-fast \
+		$(foreach crate,autoscaler-core model,--config profile.dev.package.$(crate).opt-level=2) -- --ignored $(FILTER)
+	@# The skipped tests have their own targets.
+	$(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored --skip shared_inputs --skip isolated_command $(FILTER)
+	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
+		$(addprefix --skip=,shared_inputs time_of_ membership:: backends:: side_by_side:: real_queues:: integrations::) $(FILTER)
+
+.PHONY: test-isolation
+test-isolation: prerequisites ## Test that the namespaces and cgroups of real nodes leave nothing behind (needs root)
+	@$(call packages,ip,iproute2)
+	$(CARGO) test --locked --workspace --test isolation -- --ignored
+
+.PHONY: test-shared
+test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
+	@if test -d ../shared; then $(SUITE) shared_inputs; \
+	else echo "make test-shared did NOT run: there is no directory ../shared"; fi
+
+.PHONY: test-backends
+test-backends: binaries ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
+	@$(PROGRAMS)/testkit binaries --backends
+	BACKENDS_FILTER='$(FILTER)' $(SUITE) --nocapture backends::
+
+.PHONY: test-membership
+test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
+	$(SUITE) --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
+		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
+
+.PHONY: test-queues
+test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and print the guide's figures (needs micromamba; FILTER=Kafka)
+	@$(call packages,mvn,maven)
+	@# Few tests at once, because workers that wait for a processor would distort the figures.
+	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),real_queues::)
+
+# Runs in its own network namespace, because these controllers listen on every address.
+.PHONY: test-integrations
+test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts and Helm (Linux, micromamba; FILTER=integrations::keda)
+	@$(call packages,ip,iproute2)
+	@$(PROGRAMS)/testkit binaries --integrations
+	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = ["$(abspath $(CI_DIR))/own-network"]' \
+		-- --include-ignored --nocapture --test-threads 3 $(or $(FILTER),integrations::)
+
+.PHONY: test-crash-walk
+test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
+	@# The tests also limit how many clusters run at once, so that the machine is not overloaded.
+	$(SUITE) --test-threads 6 membership::walk
+
+.PHONY: test-rabbitmq
+test-rabbitmq: binaries ## Scale real RabbitMQ from 5 to 3 to 5 nodes, with sessions and queued messages (unpacks Debian's packages)
+	@# One cluster at a time: a node needs a port that is free on every address.
+	$(SUITE) --nocapture --test-threads 1 membership::rabbitmq
+
+.PHONY: test-elasticsearch
+test-elasticsearch: binaries ## Scale real Elasticsearch and OpenSearch from 3 to 2 to 3 nodes under writes (needs micromamba; FILTER=OpenSearch)
+	@$(call packages,mvn unzip,maven unzip)
+	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::elasticsearch)
+
+# The directory of a VerneMQ release, with bin/vernemq in it. No package registry has one.
+VERNEMQ ?=
+
+.PHONY: test-vernemq
+test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
+	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
+	@$(call packages,curl,curl)
+	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
+	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
+
+# Prints a table, and also checks the guaranteed times, which the ordinary tests do not.
+.PHONY: membership-numbers
+membership-numbers: binaries ## Measure the guarantees of docs/benchmarks.md with the crash walk, a 5-3-5 cycle and aborts
+	@# The table is printed only if every test has reported its figures.
+	MEMBERSHIP_NUMBERS=1 $(SUITE) --nocapture --test-threads 12 \
+		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null
+
+.PHONY: test-side-by-side
+test-side-by-side: binaries ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)
+	@# The output has the counts of differences, so it is shown even on success.
+	$(SUITE) --nocapture side_by_side::
+
+# The oldest supported version. Up to 1.33, the API server estimates the cost of a CRD's CEL rules differently.
+OLDEST := $(CACHE)/tools/kubernetes-1.30.3
+
+$(OLDEST):
+	@rm -rf $@.new && $(CONDA_FORGE) --prefix $@.new kubernetes-server=1.30.3 kubernetes-client=1.30.3 && mv $@.new $@
+
+.PHONY: test-oldest
+test-oldest: $(OLDEST) ## Run the demo on the oldest supported Kubernetes (needs micromamba, mamba or conda)
+	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(MAKE) --no-print-directory demo
+
+# Suites that run while the tests on real nodes wait.
+BESIDE ?= test-membership test-takeover test-rabbitmq
+
+.PHONY: test-cluster
+test-cluster: node-packages previous ## Test the image on two real nodes, and run the membership suites and the crash walk (needs root; FILTER=name)
+ifneq ($(FILTER),)
+	@$(MAKE) --no-print-directory test-nodes
+else
+	@# The tests on nodes mostly wait, so other suites run meanwhile; Ctrl-C ends both. The crash walk runs alone, because
+	@# it must repeat a case if a busy machine pauses the leader for too long.
+	@echo "the tests on nodes run in the background; their output goes to $(BUILT)/nodes.log, and is shown at the end"
+	@trap 'trap - TERM; kill 0' INT TERM; failed=; \
+	$(EACH); \
+	each test-nodes >$(BUILT)/nodes.log 2>&1 & nodes=$$!; \
+	each $(BESIDE) || failed=1; \
+	wait $$nodes || failed=1; cat $(BUILT)/nodes.log; \
+	each test-crash-walk || failed=1; test -z "$$failed"
+endif
+
+# Runs in its own namespaces, mounts and cgroups (tools/testkit/src/isolation.rs). The tests run one at a time, because
+# they share one operator.
+.PHONY: test-nodes
+test-nodes: node-packages previous image dockerfile-image native-release node-binaries tool-cosign
+	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
+		-- --include-ignored --nocapture --test-threads 1 $(or $(FILTER),--skip real_hpas_)
+
+.PHONY: test-report
+test-report: ## Check the report of kubectl mas replay against the real HPA controller (needs root; 45 minutes; PAGE=/path/file.html)
+	@$(MAKE) --no-print-directory test-nodes FILTER=report::
+
+COMMAND ?=
+
+.PHONY: cluster
+cluster: node-packages native-release node-binaries ## Open a shell whose kubectl points to a two-node cluster on this machine (needs root; COMMAND='...')
+	@$(WITH_TOOLS) $(PROGRAMS)/testkit isolated $(PROGRAMS)/testkit nodes --image $(INDEX) $(if $(COMMAND),bash -c '$(COMMAND)')
+
+.PHONY: node-binaries
+node-binaries: binaries
+	@$(PROGRAMS)/testkit binaries --node
+
+NODE_PACKAGES := buildah busybox-static conntrack containerd containernetworking-plugins curl iproute2 iptables python3 runc
+
+.PHONY: node-packages
+node-packages: ## Install the Debian or Ubuntu packages that real nodes need (containerd, CNI plugins, buildah and so on)
+	@$(call packages,buildah conntrack containerd curl iptables ip runc /bin/busybox /usr/bin/python3 /usr/lib/cni/ptp,$(NODE_PACKAGES))
+
+##@ Benchmarks, model checking and fuzzing
+
+# Selects runs, such as `series:10000 hpa:200 plain:5000:unready` (tools/bench/src/run.rs); no page is written then.
+RUNS ?=
+RESULTS := $(BUILT)/bench
+
+# Runs in its own network namespace, because KEDA listens on every address.
+.PHONY: bench
+bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; 40 minutes plus the builds)
+	@$(call packages,curl ip,curl iproute2)
+	@$(PROGRAMS)/bench programs
+	$(CI_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)
+ifeq ($(RUNS),)
+	$(CARGO) bench --locked --package autoscaler-core --bench decide | tee $(RESULTS)/decide.txt
+	$(PROGRAMS)/bench page $(RESULTS)
+endif
+
+.PHONY: replay-numbers
+replay-numbers: binaries ## Compare the forecast with the HPA on the traces in ../shared/traces, and draw the plots of the docs (about 15 minutes)
+	$(CARGO) test --locked --release --package kubectl-mas -- --nocapture --ignored replay::numbers::
+	PICTURE=$(abspath docs/replay.svg) $(SUITE) --nocapture plugin::traces::
+
+.PHONY: replay-time
+replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes; SERVERS=newest)
+	$(CARGO) build --locked --release --package kubectl-mas
+	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
+
+.PHONY: source-numbers
+source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)
+	@# One at a time, because one test's operator watches all namespaces.
+	$(SUITE) --nocapture --test-threads 1 source_load::$(FILTER)
+
+.PHONY: model-check
+model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)
+	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture --include-ignored
+
+TARGET ?= quantity
+FUZZ_SECONDS ?= 60
+
+.PHONY: fuzz
+fuzz: toolchain ## Fuzz a parser (needs a C++ compiler; FUZZ_SECONDS=60, TARGET=quantity|query|duration|answer|history|object|profile)
+	@command -v cargo-fuzz >/dev/null || { echo "cargo-fuzz is missing: cargo install --locked cargo-fuzz" >&2; exit 1; }
+	@# No sanitizer, because it would need a nightly compiler and the parsers contain no unsafe code.
+	cargo-fuzz fuzz run --sanitizer none --fuzz-dir tests/fuzz/libfuzzer $(TARGET) tests/fuzz/libfuzzer/corpus/$(TARGET) tests/fuzz/corpus/$(TARGET) \
+		-- -max_total_time=$(FUZZ_SECONDS) -max_len=4096
+
+.PHONY: mutants
+mutants: toolchain ## Run mutation tests on the core, and list the mutants that survive (.cargo/mutants.toml)
+	@command -v cargo-mutants >/dev/null || { echo "cargo-mutants is missing: cargo install --locked cargo-mutants" >&2; exit 1; }
+	@# Each job has its own copy of the sources, with its own target directory.
+	env -u CARGO_TARGET_DIR cargo-mutants mutants --package autoscaler-core --jobs 2 --output target
