@@ -28,7 +28,8 @@ WORKDIR /source
 COPY . .
 ARG COMMIT=unknown
 # The cache keeps the downloaded and compiled dependencies. Our own crates are touched, because cargo would take the
-# files of an older clone as already built. The context of `make image-context` has the binary in place of the sources.
+# files of an older clone as already built.
+# With `--file Dockerfile dist/image`, the context of `make image-context` has the binary in place of the sources.
 RUN --mount=type=cache,id=metric-autoscaler,target=/cache,sharing=locked set -eu; \
     if [ -f Cargo.toml ]; then \
         target="$(cat /machine)-unknown-linux-musl"; \

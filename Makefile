@@ -9,8 +9,8 @@ export CARGO_TERM_COLOR ?= always
 # Cargo already uses all cores, and `make image push` must run in order.
 .NOTPARALLEL:
 
-# Builds the programs that follow it, such as `--bin demo`. With the workspace and one small test selected, every crate
-# gets the same features as in `cargo test --workspace`, and is compiled only once.
+# Builds the programs that follow it, such as `--bin demo`. Selecting one small test, tools/servers/tests/binaries.rs,
+# turns on the features of the dev-dependencies. So each crate is compiled only once for the programs and the tests.
 BUILD := $(CARGO) build --locked --workspace --test binaries
 BUILT := $(or $(CARGO_TARGET_DIR),target)
 PROGRAMS := $(BUILT)/debug

@@ -57,24 +57,26 @@ image: buildah image-context ## Build the image with this machine's Rust and bui
 	@$(BUILDAH) push --quiet --digestfile dist/image.digest $(IMG) oci-archive:dist/image.tar:$(IMG)
 	@echo "$(IMG) is $$(cat dist/image.digest), $$(stat -c %s dist/image.tar) bytes packed"
 
-# The Dockerfile's base image in the tests, which reach no registry.
+# The tests of the Dockerfile reach no registry, so they use an image store that has a stand-in for its base image.
 STAND_IN := $(CACHE)/tools/rust-stand-in-$(shell sed -n 's/^channel = "\(.*\)"/\1/p' rust-toolchain.toml)
+dockerfile-image test-dockerfile: BUILDAH = buildah --storage-driver overlay --root $(STAND_IN)/images --runroot $(STAND_IN)/run
 
-$(STAND_IN):
+$(STAND_IN)/built:
 	@$(call packages,buildah debootstrap,buildah debootstrap)
-	@rm -rf $@.new && mkdir -p $@.new && $(CI_DIR)/rust-stand-in $@.new/root
-	@printf '%s\n' 'FROM scratch' 'COPY root /' \
-		'ENV RUSTUP_HOME=/usr/local/rustup CARGO_HOME=/usr/local/cargo PATH=/usr/local/cargo/bin:/usr/sbin:/usr/bin' >$@.new/Dockerfile
-	@$(BUILDAH) bud --quiet --isolation chroot --tag oci:$@.new/image $@.new >/dev/null
-	@mv $@.new/image $@ && rm -rf $@.new
+	@container=$$($(BUILDAH) from scratch); \
+	$(CI_DIR)/rust-stand-in $$($(BUILDAH) mount $$container); \
+	$(BUILDAH) config --env RUSTUP_HOME=/usr/local/rustup --env CARGO_HOME=/usr/local/cargo \
+		--env PATH=/usr/local/cargo/bin:/usr/sbin:/usr/bin $$container; \
+	$(BUILDAH) commit --quiet --rm $$container localhost/rust-stand-in
+	@touch $@
 
 ARCHITECTURE ?= $(NATIVE)
 DOCKERFILE_IMG = localhost/metric-autoscaler:dockerfile
 
 .PHONY: dockerfile-image
-dockerfile-image: $(STAND_IN)
+dockerfile-image: $(STAND_IN)/built
 	@$(MAKE) --no-print-directory docker-build CONTAINER_TOOL='$(BUILDAH)' IMG=$(DOCKERFILE_IMG) \
-		BUILD_FLAGS="--isolation chroot --platform linux/$(ARCHITECTURE) --build-arg RUST_IMAGE=$$($(BUILDAH) pull --quiet oci:$(STAND_IN))"
+		BUILD_FLAGS="--isolation chroot --platform linux/$(ARCHITECTURE) --build-arg RUST_IMAGE=localhost/rust-stand-in"
 	@mkdir -p dist && rm -f dist/dockerfile.tar
 	@$(BUILDAH) push --quiet $(DOCKERFILE_IMG) oci-archive:dist/dockerfile.tar:$(DOCKERFILE_IMG)
 

@@ -19,7 +19,7 @@ test-ci: ## The checks and suites that CI runs on every push (about 50 minutes o
 
 .PHONY: test-all
 test-all: export SERVERS := newest
-test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; almost three hours)
+test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; more than three hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
 	$(EACH); each doc semver check-other-systems test test-extended test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
 
@@ -30,7 +30,7 @@ programs: prerequisites ## Build the operator and the testkit, which runs a loca
 	@$(BUILD) --bins
 
 .PHONY: binaries
-binaries: prerequisites ## Build those programs, and meanwhile get etcd, kube-apiserver, Prometheus and the other servers
+binaries: prerequisites ## Build the operator and the testkit, and meanwhile get the servers of the control plane
 	@$(WITH_SERVERS) tests $(BUILD) --bins
 
 # One build of all tests keeps every core busy. It includes the programs that they run.
@@ -50,14 +50,23 @@ test-apiserver: test-programs ## Test the operator against real etcd, kube-apise
 	$(CARGO) test --locked --workspace --test apiserver -- $(FILTER)
 
 .PHONY: test-extended
-test-extended: binaries ## Run the tests that `make test` ignores because they are slow or need the newest Kubernetes or Prometheus
-	@# The model check visits millions of states.
+test-extended: ## Run the tests that `make test` ignores because they are slow or need the newest servers (FILTER=name)
+	@$(EACH); each extended-unit extended-model extended-apiserver
+
+# The skipped tests have their own targets.
+.PHONY: extended-unit extended-model extended-apiserver
+extended-unit: test-programs
+	$(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored \
+		--skip shared_inputs --skip isolated_command $(FILTER)
+
+# Optimized, because the model check visits millions of states.
+extended-model: toolchain
 	$(CARGO) test --locked --workspace --test faults --test interleavings --no-fail-fast \
 		$(foreach crate,autoscaler-core model,--config profile.dev.package.$(crate).opt-level=2) -- --ignored $(FILTER)
-	@# The skipped tests have their own targets.
-	$(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored --skip shared_inputs --skip isolated_command $(FILTER)
+
+extended-apiserver: test-programs
 	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
-		$(addprefix --skip=,shared_inputs time_of_ membership:: backends:: side_by_side:: real_queues:: integrations::) $(FILTER)
+		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations::) $(FILTER)
 
 .PHONY: test-isolation
 test-isolation: prerequisites ## Test that the namespaces and cgroups of real nodes leave nothing behind (needs root)
@@ -122,7 +131,7 @@ test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave w
 .PHONY: membership-numbers
 membership-numbers: binaries ## Measure the guarantees of docs/benchmarks.md with the crash walk, a 5-3-5 cycle and aborts
 	@# The table is printed only if every test has reported its figures.
-	MEMBERSHIP_NUMBERS=1 $(SUITE) --nocapture --test-threads 12 \
+	MEMBERSHIP_NUMBERS=1 $(SUITE) --nocapture \
 		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null
 
 .PHONY: test-side-by-side
@@ -164,7 +173,7 @@ endif
 .PHONY: test-nodes
 test-nodes: node-packages previous image dockerfile-image native-release node-binaries tool-cosign
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
-		-- --include-ignored --nocapture --test-threads 1 $(or $(FILTER),--skip real_hpas_)
+		-- --include-ignored --nocapture --test-threads 1 $(if $(filter report::,$(FILTER)),,--skip real_hpas_) $(FILTER)
 
 .PHONY: test-report
 test-report: ## Check the report of kubectl mas replay against the real HPA controller (needs root; 45 minutes; PAGE=/path/file.html)
@@ -220,7 +229,7 @@ source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for 
 
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)
-	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --nocapture --include-ignored
+	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --test-threads 2 --nocapture --include-ignored
 
 TARGET ?= quantity
 FUZZ_SECONDS ?= 60

@@ -6,7 +6,7 @@ permissions: {contents: read}
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     steps:
     - uses: actions/checkout@v5
       with: {fetch-depth: 0, persist-credentials: false}
@@ -22,4 +22,4 @@ jobs:
         sudo apt-get remove --yes containerd.io
     - name: Test
       # The nodes need root.
-      run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" CARGO_INCREMENTAL=0 make test-all
+      run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make test-all

@@ -105,7 +105,8 @@ pub struct Args {
     pub cluster_domain: String,
 
     /// Kubeconfig file. Defaults to the pod's service account. To try the operator on your own machine, forward the
-    /// port of Prometheus, and run `make install run PROMETHEUS_URL=http://localhost:9090`.
+    /// port of Prometheus, and run `make install run PROMETHEUS_URL=http://localhost:9090`. Do not do this beside an
+    /// operator whose Lease is in another namespace, because both would act as the leader.
     #[arg(long, env = "KUBECONFIG")]
     pub kubeconfig: Option<PathBuf>,
 

@@ -84,6 +84,14 @@ async fn only_one_short_lived_service_account_token_is_mounted() {
 }
 
 /// Two releases must never share a tag.
+#[test]
+fn dockerfile_has_the_versions_of_the_workspace_and_its_toolchain() {
+    let dockerfile = include_str!("../../../Dockerfile");
+    let channel = include_str!("../../../rust-toolchain.toml").split('"').nth(1).unwrap();
+    assert!(dockerfile.contains(&format!("/rust:{channel}-")));
+    assert!(dockerfile.contains(concat!("ARG VERSION=", env!("CARGO_PKG_VERSION"), "\n")));
+}
+
 #[tokio::test]
 async fn image_tag_is_the_workspace_version() {
     for target in RUNNING {

@@ -212,7 +212,7 @@ impl Program {
 pub enum BinaryError {
     /// No source provided the program.
     #[error(
-        "{program} {wanted} is missing, and each source of it failed:\n  {}\nFix one of these causes, or put {program} \
+        "{program} {wanted} is missing, and could not be obtained:\n  {}\nFix one of these causes, or put {program} \
          on the PATH or into the directory KUBEBUILDER_ASSETS",
         causes.join("\n  ")
     )]
@@ -231,7 +231,7 @@ pub enum BinaryError {
 
 impl Versions {
     /// Returns a warning if `KUBEBUILDER_ASSETS` contains `program` in an unacceptable version.
-    pub fn skip_warning(self, program: Program) -> Option<String> {
+    fn skip_warning(self, program: Program) -> Option<String> {
         let (path, found) = search::unfit_in_assets(program, self)?;
         let (path, wanted) = (path.display(), program.wanted(self));
         Some(format!(
@@ -274,7 +274,7 @@ impl Versions {
             }
             let cause = match &fetched {
                 Ok(()) => format!(
-                    "{}: has no usable {} {}",
+                    "{} has no usable {} {}",
                     source.name(),
                     program.name(),
                     program.wanted(self)
@@ -282,7 +282,7 @@ impl Versions {
                 Err(error) => format!("{}: {error}", source.name()),
             };
             if !matches!(fetched, Err(PackageError::NotInstalled(_))) {
-                print_progress(&format!("  {cause}"));
+                print_progress(&format!("  skipping a source: {cause}"));
             }
             causes.push(cause);
         }
@@ -291,6 +291,18 @@ impl Versions {
             wanted: program.wanted(self).to_string(),
             causes,
         })
+    }
+
+    /// Locates the programs, and prints their paths.
+    #[expect(clippy::print_stdout, reason = "the command-line tools share this output")]
+    pub fn print_paths(self, programs: &[Program]) -> Result<(), BinaryError> {
+        for &program in programs {
+            if let Some(warning) = self.skip_warning(program) {
+                print_progress(&warning);
+            }
+            println!("{} {}", program.name(), self.locate(program)?.display());
+        }
+        Ok(())
     }
 
     /// Runs [`Versions::locate`] for several programs.

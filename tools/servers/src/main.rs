@@ -2,13 +2,13 @@
 //!
 //! The command is the build of the workspace. It is stopped if a server cannot be obtained, so that the user does not
 //! wait for a build that would be of no use.
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "this CLI prints for the user")]
+#![expect(clippy::print_stderr, reason = "this CLI prints for the user")]
 
 use std::env;
 use std::error::Error;
 use std::process::{Command, ExitCode};
 
-use servers::binaries::{BinaryError, Program, Versions};
+use servers::binaries::{Program, Versions};
 
 fn main() -> ExitCode {
     match run() {
@@ -28,10 +28,10 @@ fn run() -> Result<(), Box<dyn Error>> {
         _ => return Err("usage: fetch-servers demo|tests [COMMAND...]".into()),
     };
     let Some(command) = arguments.next() else {
-        return Ok(fetch(programs, versions)?);
+        return Ok(versions.print_paths(programs)?);
     };
     let mut child = Command::new(&command).args(arguments).spawn()?;
-    let fetched = fetch(programs, versions);
+    let fetched = versions.print_paths(programs);
     if fetched.is_err() {
         child.kill()?;
     }
@@ -39,16 +39,6 @@ fn run() -> Result<(), Box<dyn Error>> {
     fetched?;
     if !status.success() {
         return Err(format!("{command} failed ({status})").into());
-    }
-    Ok(())
-}
-
-fn fetch(programs: &[Program], versions: Versions) -> Result<(), BinaryError> {
-    for &program in programs {
-        if let Some(warning) = versions.skip_warning(program) {
-            eprintln!("{warning}");
-        }
-        println!("{} {}", program.name(), versions.locate(program)?.display());
     }
     Ok(())
 }

@@ -143,7 +143,7 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
 pub(crate) fn require_own_network(server: &str) {
     assert!(
         env::var_os("TESTKIT_OWN_NETWORK").is_some(),
-        "{server} listens on all interfaces, so it needs its own network namespace: run this suite with make"
+        "{server} listens on all interfaces, so it needs the network namespace of `make test-integrations` or `make bench`"
     );
 }
 

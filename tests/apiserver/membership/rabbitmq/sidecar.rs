@@ -68,7 +68,11 @@ fn start(directory: &Path, found: &Rabbitmq, address: SocketAddr) -> [Process; 2
             .env("HOME", files.to_string())
             .env("ERL_AFLAGS", &flags)
     };
-    let node = erl("node").args(["-name", NODE, "-eval", &compile]);
+    let node = erl("node").args(["-name", NODE, "-eval", &compile]).args([
+        "-kernel",
+        "inet_dist_use_interface",
+        "{127,0,0,1}",
+    ]);
     let sidecar = erl("sidecar")
         .env("RABBITMQ_NODENAME", NODE)
         .env("LISTEN_ADDRESS", address.ip().to_string())

@@ -304,10 +304,9 @@ impl GoBuild {
         let Module {
             folder, tags, ldflags, ..
         } = self.module;
-        let mut go = Command::new("go");
-        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go").join(folder))
-            // Compiler processes are short-lived, and disabling garbage collection saves a third of their time.
-            .envs([("GOGC", "off"), ("GOMEMLIMIT", "2GiB")])
+        let mut go = go_in(folder);
+        // Compiler processes are short-lived, and disabling garbage collection saves a third of their time.
+        go.envs([("GOGC", "off"), ("GOMEMLIMIT", "2GiB")])
             .args(["build", "-trimpath", "-mod=readonly", "-buildvcs=false"])
             // Skip debug information, because the linker strips it anyway.
             .arg("-gcflags=all=-dwarf=false")
@@ -321,15 +320,16 @@ impl GoBuild {
     }
 }
 
+fn go_in(folder: &str) -> Command {
+    let mut go = Command::new("go");
+    go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go").join(folder));
+    go
+}
+
 /// Returns the directory with the source code of a Go module that `go/<folder>/go.mod` pins.
 pub fn sources(folder: &str, module: &str) -> io::Result<PathBuf> {
-    let go = || {
-        let mut go = Command::new("go");
-        go.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go").join(folder));
-        go
-    };
-    run(go().args(["mod", "download", module])).map_err(io::Error::other)?;
-    let directory = output(go().args(["list", "-m", "-f", "{{.Dir}}", module])).map_err(io::Error::other)?;
+    run(go_in(folder).args(["mod", "download", module])).map_err(io::Error::other)?;
+    let directory = output(go_in(folder).args(["list", "-m", "-f", "{{.Dir}}", module])).map_err(io::Error::other)?;
     Ok(directory.trim_end().into())
 }
 

@@ -9,8 +9,8 @@ use crate::packages::{Manager, PackageError};
 /// Packages that are unpacked together, in whichever version the package manager offers.
 pub(super) struct Bundle {
     /// The name of the bundle's cache folder.
-    pub(super) name: &'static str,
-    manager: Manager,
+    name: &'static str,
+    pub(super) manager: Manager,
     packages: &'static [&'static str],
 }
 

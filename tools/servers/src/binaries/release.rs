@@ -119,7 +119,7 @@ fn url(location: &str) -> String {
 
 fn curl(url: &str) -> Command {
     let mut curl = Command::new("curl");
-    curl.args(["--fail", "--silent", "--show-error", "--location"])
+    curl.args(["--fail", "--silent", "--show-error", "--location", "--retry", "2"])
         // Give up on a host that does not respond, and on a transfer that stalls.
         .args(["--connect-timeout", "10", "--speed-time", "60"])
         .args(["--url", url]);

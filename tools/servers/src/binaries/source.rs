@@ -6,7 +6,7 @@ use super::build::GoBuild;
 use super::prebuilt::Bundle;
 use super::release::Release;
 use super::{Program, Versions, search};
-use crate::packages::PackageError;
+use crate::packages::{Manager, PackageError};
 
 /// One way to get a program into the cache.
 pub(super) enum Source {
@@ -22,7 +22,7 @@ impl Source {
         let mut sources: Vec<_> = bundles.iter().map(Self::Package).collect();
         let release = Release::new(program).map(Self::Release);
         let go = Self::Go(GoBuild::new(program));
-        // With Go and the package managers, all suites run on a machine that reaches only package registries.
+        // Prefer Go where packages usually lack an acceptable version, so that the suites need only package registries.
         let prefers_go = match versions {
             Versions::Tested => true,
             Versions::Supported => matches!(program, Program::Etcd | Program::Kwok),
@@ -40,7 +40,10 @@ impl Source {
 
     pub(super) const fn name(&self) -> &'static str {
         match self {
-            Self::Package(bundle) => bundle.name,
+            Self::Package(bundle) => match bundle.manager {
+                Manager::Apt => "apt",
+                Manager::Conda => "conda-forge",
+            },
             Self::Release(_) => "download",
             Self::Go(_) => "build with Go 1.26.4 or newer",
         }

@@ -26,6 +26,7 @@ use tokio::sync::oneshot;
 #[command(name = "testkit")]
 enum Command {
     /// Find or build the programs that a suite needs beside the control plane, and print their paths.
+    #[command(arg_required_else_help = true)]
     Binaries {
         /// Include the programs of a real node.
         #[arg(long)]
@@ -89,13 +90,7 @@ fn binaries(node: bool, backends: bool, integrations: bool) -> anyhow::Result<()
         programs.extend(Program::BACKENDS);
         println!("victoria-metrics {}", VictoriaMetrics::locate()?.display());
     }
-    for program in &programs {
-        if let Some(why) = Versions::default().skip_warning(*program) {
-            eprintln!("{why}");
-        }
-        println!("{} {}", program.name(), Versions::default().locate(*program)?.display());
-    }
-    Ok(())
+    Ok(Versions::default().print_paths(&programs)?)
 }
 
 /// A scrape config for every pod with a port whose name ends in `metrics`, including the operator.
