@@ -27,7 +27,8 @@ async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str)
     let operator = env.operator().await;
     env.autoscale("web", kind, "web", "").await;
     env.wait_wanted(kind, "web", 5).await;
-    let since = Some(Time(Timestamp::now() - Duration::from_mins(2)));
+    // The operator looks the cause up after 90 s, so that its first report has it.
+    let since = Some(Time(Timestamp::now() - Duration::from_secs(90)));
     let _operator = env
         .restart_with_status(operator, "web", |status| status.not_ready_since = since)
         .await;
