@@ -3,7 +3,8 @@
 #   docker build --tag localhost/metric-autoscaler:0.4.0 .
 #
 # The build needs BuildKit (Docker 23 or newer, with buildx), Podman or Buildah. With `--platform linux/amd64` or
-# `--platform linux/arm64`, it cross-compiles, and needs no emulator.
+# `--platform linux/arm64`, it cross-compiles, and needs no emulator. Buildah 1.28 then also needs
+# `--build-arg BUILDPLATFORM=…` with the platform of your machine.
 
 # An image of Debian with rustup, the Rust of rust-toolchain.toml, and gcc.
 ARG RUST_IMAGE=docker.io/library/rust:1.95.0-slim-bookworm

@@ -73,10 +73,12 @@ $(STAND_IN)/built:
 ARCHITECTURE ?= $(NATIVE)
 DOCKERFILE_IMG = localhost/metric-autoscaler:dockerfile
 
+# Buildah 1.28 does not define BUILDPLATFORM for a FROM line.
 .PHONY: dockerfile-image
 dockerfile-image: $(STAND_IN)/built
 	@$(MAKE) --no-print-directory docker-build CONTAINER_TOOL='$(BUILDAH)' IMG=$(DOCKERFILE_IMG) \
-		BUILD_FLAGS="--isolation chroot --platform linux/$(ARCHITECTURE) --build-arg RUST_IMAGE=localhost/rust-stand-in"
+		BUILD_FLAGS="--pull-never --isolation chroot --platform linux/$(ARCHITECTURE) \
+		--build-arg BUILDPLATFORM=linux/$(NATIVE) --build-arg RUST_IMAGE=localhost/rust-stand-in"
 	@mkdir -p dist && rm -f dist/dockerfile.tar
 	@$(BUILDAH) push --quiet $(DOCKERFILE_IMG) oci-archive:dist/dockerfile.tar:$(DOCKERFILE_IMG)
 
