@@ -55,10 +55,9 @@ compiler-%:
 release-index: BUILDAH += --root $(WORK)/images --runroot $(WORK)/run
 release-index:
 	@$(call packages,buildah skopeo,buildah skopeo)
-	@# The layers of the last build are read-only.
-	@test ! -d $(WORK) || chmod -R u+w $(WORK)
 	@rm -rf $(WORK) $(INDEX) && mkdir -p $(WORK) dist
-	@built=; $(foreach architecture,$(ARCHITECTURES), \
+	@# buildah's layers are read-only, so only root could delete them, in the next build or with `cargo clean`.
+	@trap 'chmod -R u+w $(WORK)' EXIT; built=; $(foreach architecture,$(ARCHITECTURES), \
 	if $(MAKE) --no-print-directory compiler-$(architecture); then \
 		$(MAKE) --no-print-directory image-context RUST_TARGET=$(MACHINE_$(architecture))-unknown-linux-musl CONTEXT=$(WORK)/$(architecture); \
 		$(BUILD_IMAGE) --platform linux/$(architecture) --manifest index $(WORK)/$(architecture) >/dev/null; \
