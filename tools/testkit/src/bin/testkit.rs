@@ -1,9 +1,5 @@
 //! A CLI for developers and the Makefile: builds the programs of a suite, or starts a cluster to explore.
-#![expect(
-    clippy::print_stdout,
-    clippy::print_stderr,
-    reason = "this CLI prints for the user and for make"
-)]
+#![expect(clippy::print_stdout, reason = "this CLI prints for the user and for make")]
 
 use std::env;
 use std::io;
