@@ -20,7 +20,7 @@ const PLACES: [&str; 9] = [
     "tests",
 ];
 
-/// The pages on which a test must run every shell and YAML block.
+/// The pages on which a test must run every shell and YAML block, unless `<!-- not tested: REASON -->` precedes it.
 const FULLY_TESTED: [&str; 4] = ["quickstart.md", "install.md", "tenants.md", "upgrade.md"];
 
 /// Returns one line for each broken link, unmarked block, and marker that only a page or only a test has.
@@ -70,9 +70,10 @@ fn prose(page: &str) -> String {
 
 /// Returns the line numbers of shell and YAML blocks that have no marker.
 fn unmarked(page: &str) -> impl Iterator<Item = usize> {
+    let is_marker = |line: &str| line.starts_with("<!-- test: ") || line.starts_with("<!-- not tested: ");
     let pairs = page.lines().zip(page.lines().skip(1)).zip(2..);
     pairs
-        .filter(|((before, line), _)| matches!(*line, "```sh" | "```yaml") && !before.starts_with("<!-- test: "))
+        .filter(move |((before, line), _)| matches!(*line, "```sh" | "```yaml") && !is_marker(before))
         .map(|(_, number)| number)
 }
 
@@ -120,7 +121,7 @@ mod tests {
 
     #[test]
     fn only_shell_and_yaml_blocks_without_a_marker_are_reported() {
-        let page = "<!-- test: a -->\n```sh\n```\n\n```text\n```\n\n```yaml\n```\n";
+        let page = "<!-- test: a -->\n```sh\n```\n\n```text\n```\n\n```yaml\n```\n<!-- not tested: b -->\n```sh\n```\n";
         assert_eq!(unmarked(page).collect::<Vec<_>>(), [8]);
     }
 }
