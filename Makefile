@@ -48,14 +48,9 @@ packages = missing=; for program in $(1); do command -v $$program >/dev/null || 
 		echo "missing:$$missing; installing $(2)"; \
 		apt-get update --quiet=2 && DEBIAN_FRONTEND=noninteractive apt-get install --quiet=2 --yes --no-install-recommends $(2) >/dev/null; fi
 
-.PHONY: toolchain
-toolchain:
-	@command -v $(CARGO) >/dev/null || { echo "cargo is missing: install Rust from https://rustup.rs, the version comes from rust-toolchain.toml" >&2; exit 1; }
-	@command -v cc >/dev/null || { echo "a C compiler is missing (the ring crate needs one): install gcc or clang" >&2; exit 1; }
-
-.PHONY: prerequisites
-prerequisites:
-	@CARGO=$(firstword $(CARGO)) $(CI_DIR)/prerequisites
+.PHONY: toolchain prerequisites
+toolchain prerequisites:
+	@CARGO=$(firstword $(CARGO)) $(CI_DIR)/prerequisites $@
 
 ##@ Start here (Linux; no cluster is needed)
 

@@ -123,7 +123,6 @@ VERNEMQ ?=
 .PHONY: test-vernemq
 test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
-	@$(call packages,curl,curl)
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
 	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
 
@@ -204,7 +203,7 @@ RESULTS := $(BUILT)/bench
 # Runs in its own network namespace, because KEDA listens on every address.
 .PHONY: bench
 bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; 40 minutes plus the builds)
-	@$(call packages,curl ip,curl iproute2)
+	@$(call packages,ip,iproute2)
 	@$(PROGRAMS)/bench programs
 	$(CI_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)
 ifeq ($(RUNS),)
