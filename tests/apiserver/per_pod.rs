@@ -225,6 +225,6 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     .await;
     assert_mentions(&message, &["load"]);
     assert!(until.is_some());
-    // The scenarios in `per-pod/pods.scale` show that the wait ends.
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
+    env.wait_wanted_within("StatefulSet", "web", 1, DEADLINE * 3).await;
 }

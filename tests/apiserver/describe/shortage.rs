@@ -33,8 +33,12 @@ async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str)
         .restart_with_status(operator, "web", |status| status.not_ready_since = since)
         .await;
     let status = env
-        .wait_status("web", "the cause is reported", |status| {
-            status.summary.as_ref()?.contains("cause").then(|| status.clone())
+        .wait_status("web", "the shortage is reported", |status| {
+            status
+                .summary
+                .as_ref()?
+                .contains("2 of 5 replicas")
+                .then(|| status.clone())
         })
         .await;
     assert!(status.not_ready_since.is_some());

@@ -83,7 +83,6 @@ async fn only_one_short_lived_service_account_token_is_mounted() {
     }
 }
 
-/// Two releases must never share a tag.
 #[test]
 fn dockerfile_has_the_versions_of_the_workspace_and_its_toolchain() {
     let dockerfile = include_str!("../../../Dockerfile");
@@ -92,6 +91,7 @@ fn dockerfile_has_the_versions_of_the_workspace_and_its_toolchain() {
     assert!(dockerfile.contains(concat!("ARG VERSION=", env!("CARGO_PKG_VERSION"), "\n")));
 }
 
+/// Two releases must never share a tag.
 #[tokio::test]
 async fn image_tag_is_the_workspace_version() {
     for target in RUNNING {
