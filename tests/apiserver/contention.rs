@@ -3,17 +3,8 @@
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
+use crate::history::restart::later;
 use crate::test_env::{TestEnv, assert_mentions};
-
-/// Moves every time in a stored history, which is `@` and 13 digits of milliseconds, a minute into the past.
-fn a_minute_earlier(history: &str) -> String {
-    let mut parts: Vec<_> = history.split('@').map(str::to_owned).collect();
-    for part in &mut parts[1..] {
-        let (time, rest) = part.split_at(13);
-        *part = format!("{}{rest}", time.parse::<i64>().unwrap() - 60_000);
-    }
-    parts.join("@")
-}
 
 /// A user repeatedly scales the target below `minReplicas`. The operator's last change was reverted in less than a
 /// minute, so it waits one minute before it restores `minReplicas` again.
@@ -36,7 +27,7 @@ async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
     let operator = env
         .restart_with_status(operator, "web", |status| {
-            status.history = status.history.as_deref().map(a_minute_earlier);
+            status.history = status.history.as_deref().map(|history| later(history, -60_000));
         })
         .await;
     operator.wait_evaluations(3).await;

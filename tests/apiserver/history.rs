@@ -3,7 +3,7 @@
 
 mod handover;
 mod interrupted;
-mod restart;
+pub(crate) mod restart;
 
 use std::time::Duration;
 

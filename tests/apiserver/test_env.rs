@@ -318,9 +318,8 @@ impl TestEnv {
         operator.process.terminate(DEADLINE).await.unwrap();
         let mut status = self.status(name).await;
         edit(&mut status);
-        let autoscalers: Api<MetricAutoscaler> = Api::namespaced(self.client.clone(), &self.namespace);
         let patch = Patch::Merge(json!({"status": status}));
-        autoscalers
+        self.autoscalers()
             .patch_status(name, &PatchParams::default(), &patch)
             .await
             .unwrap();

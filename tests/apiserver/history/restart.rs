@@ -176,7 +176,7 @@ async fn r17_history_with_future_timestamps_blocks_only_scale_down() {
 }
 
 /// Shifts all timestamps in an encoded history. They are its only 13-digit numbers.
-fn later(history: &str, milliseconds: i64) -> String {
+pub(crate) fn later(history: &str, milliseconds: i64) -> String {
     let mut moved = String::new();
     for part in history.split_inclusive(|character: char| !character.is_ascii_digit()) {
         let digits = part.trim_end_matches(|character: char| !character.is_ascii_digit());
