@@ -171,6 +171,21 @@ pub fn step_with(
     outliving: &Outliving,
     now: Timestamp,
 ) -> Step {
+    step_with_pod_start(operation, event, profile, outliving, None, now)
+}
+
+/// Advances an operation like [`step_with`], but gives a new pod the time to join before it is withdrawn (M8).
+///
+/// `pod_start` is when the first container of the subject's pod started or, if none has, when the pod was scheduled. It
+/// is `None` if the pod has no node, which [`step`] and [`step_with`] assume.
+pub fn step_with_pod_start(
+    operation: &Operation,
+    event: &Event,
+    profile: &Profile,
+    outliving: &Outliving,
+    pod_start: Option<Timestamp>,
+    now: Timestamp,
+) -> Step {
     let step = match event {
         Event::Replied(reply) => on_reply(operation, *reply),
         Event::Looked(world) => on_check(Check {
@@ -179,6 +194,7 @@ pub fn step_with(
             world,
             profile,
             outliving,
+            pod_start,
             now,
         }),
     };
@@ -216,6 +232,7 @@ struct Check<'a, Phase> {
     world: &'a World,
     profile: &'a Profile,
     outliving: &'a Outliving,
+    pod_start: Option<Timestamp>,
     now: Timestamp,
 }
 
@@ -296,6 +313,7 @@ impl<'a, Phase: Copy> Check<'a, Phase> {
             world,
             profile,
             outliving,
+            pod_start,
             now,
             ..
         } = self;
@@ -305,8 +323,15 @@ impl<'a, Phase: Copy> Check<'a, Phase> {
             world,
             profile,
             outliving,
+            pod_start,
             now,
         }
+    }
+
+    /// Returns whether the subject's pod is still starting. Its member may then join at any moment, even after the pod
+    /// has been deleted, and would stay in the member lists (M8).
+    fn is_starting(self) -> bool {
+        self.pod_start.is_some() && !has_passed(self.pod_start, self.profile.times.stall, self.now)
     }
 
     /// Returns a [`Wait`] that explains why the pod of the removed member still exists.

@@ -132,10 +132,10 @@ impl Leaving<'_> {
         steps.position(|is_undone| is_undone)
     }
 
-    /// Returns whether the pod never joined the cluster. Such a pod was added by another writer, and blocks every leave
-    /// until it joins.
+    /// Returns whether the pod has had its time to start, but never joined the cluster. Such a pod was added by another
+    /// writer, and blocks every leave until it joins.
     pub(super) fn is_newcomer(self) -> bool {
-        never_joined(self.world, self.profile, &self.operation.member, false).is_yes()
+        !self.is_starting() && never_joined(self.world, self.profile, &self.operation.member, false).is_yes()
     }
 
     /// Returns whether the member is in the cluster and not leaving. If so, the commit had no effect or the member has

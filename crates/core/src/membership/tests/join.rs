@@ -111,6 +111,47 @@ fn m8_join_is_withdrawn_only_if_the_pod_is_idle_and_unlisted() {
     );
 }
 
+/// The check runs at second 200, and `stallSeconds` is 120. A member that is in an init container counts as stopped.
+#[rstest]
+#[case::has_no_node(None, Join::Withdrawing)]
+#[case::is_starting(Some(81), Join::Patched)]
+#[case::has_stalled(Some(80), Join::Withdrawing)]
+fn m8_pod_with_a_node_is_withdrawn_only_after_the_stall_time(
+    #[case] start: Option<i64>,
+    #[case] expected: Join,
+    #[values(Join::Patched, Join::Withdrawing)] phase: Join,
+    #[values(Fact::Yes, Fact::No)] is_stopped: Fact,
+) {
+    let mut found = with_a_newcomer(4);
+    found.wish.stop = Some(Stop::NotActive);
+    found.subject.is_stopped = is_stopped;
+    let step = check_at_200(&joining(&world(3, 4), phase), found, start);
+    assert_eq!(step.operation.work, Work::Join(expected));
+}
+
+#[rstest]
+#[case::is_starting(81, Work::Leave(Leave::Gating))]
+#[case::has_stalled(80, Work::Join(Join::Patched))]
+fn m8_leave_waits_for_a_manually_added_pod_that_is_starting(#[case] start: i64, #[case] expected: Work) {
+    let found = with_a_newcomer(3);
+    assert_eq!(
+        check_at_200(&begun(&found), found, Some(start)).operation.work,
+        expected
+    );
+}
+
+fn check_at_200(operation: &Operation, found: World, pod_start: Option<i64>) -> Step {
+    let event = Event::Looked(Box::new(found));
+    step_with_pod_start(
+        operation,
+        &event,
+        &profile(),
+        &Outliving::default(),
+        pod_start.map(at),
+        at(200),
+    )
+}
+
 /// Elasticsearch stops listing a member whose process has stopped, although its volume still holds shards.
 #[rstest]
 #[case::never_joined(false, 1, Work::Join(Join::Withdrawing))]
