@@ -146,15 +146,28 @@ async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_
 
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
-async fn missing_permission_is_reported_with_the_binding_that_grants_it() {
+async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_that_grants_it() {
     let cluster = MemberCluster::without_permissions("right", 3).await;
     let _operator = cluster.env.operator().await;
-    cluster.autoscale(200.0).await;
+    cluster.autoscale(300.0).await;
     let message = cluster.wait_healthy("False", reason::FORBIDDEN).await;
     assert_contains(&message, "kubectl apply -f -");
     assert_contains(&message, r#""kind":"RoleBinding""#);
-    cluster.wait_summary(&["MembershipHealthy", reason::FORBIDDEN]).await;
+    let reads = "kubectl create role reads --verb=get,list --resource=pods,persistentvolumeclaims,poddisruptionbudgets
+        kubectl create rolebinding reads --role=reads --serviceaccount=$NS:metric-autoscaler";
+    cluster.env.shell(reads).await;
+    // An edit makes the operator write the new message at once (R24).
+    cluster
+        .env
+        .edit("broker", serde_json::json!({"spec": {"maxReplicas": 9}}))
+        .await;
+    cluster.wait_describe("cannot patch metricautoscalers").await;
+
+    cluster.env.set_load(200.0).await;
+    cluster.wait_summary(&[&cluster.member_name(2)]).await;
     cluster.grant_permissions().await;
     cluster.wait_members(2).await;
     cluster.wait_steady().await;
+    let rescales = cluster.env.events("broker", reason::SUCCESSFUL_RESCALE).await;
+    assert_contains(rescales[0].message.as_ref().unwrap(), "66.67 per replica");
 }

@@ -3,6 +3,7 @@
 
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
+use autoscaler_api::status::BEFORE_MEMBERS;
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -131,15 +132,24 @@ impl Report {
             .problems
             .iter()
             .map(|problem| format!("{}: {}", problem.reason, problem.message));
-        let repeats =
-            |summary: &str, message: &str| summary == message || self.is_blocked && summary.ends_with(message);
+        let repeats = |summary: &str, message: &str| {
+            message.split(BEFORE_MEMBERS).next() == Some(summary) || self.is_blocked && summary.ends_with(message)
+        };
         let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
-        let summary = self.summary.clone().filter(is_new);
+        let mut parts = self
+            .summary
+            .iter()
+            .flat_map(|summary| summary.splitn(2, BEFORE_MEMBERS));
+        let summary = parts.next().map(str::to_owned).filter(is_new);
+        let members = parts.next().map(str::to_owned);
         let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));
         let mut lines: Vec<String> = problems.chain(summary).collect();
-        // The summary mentions the queue only if the queue determines the replica count.
-        let is_new = |queue: &String| !lines.iter().any(|line| line.contains(queue));
-        lines.extend(self.queue.clone().filter(is_new));
+        // A problem may already describe the members, and the summary describes the queue if it determines the count.
+        for detail in members.into_iter().chain(self.queue.clone()) {
+            if !lines.iter().any(|line| line.contains(&detail)) {
+                lines.push(detail);
+            }
+        }
         lines.iter().chain(&change).map(|line| one_line(line) + "\n").collect()
     }
 
@@ -272,6 +282,22 @@ mod tests {
         let status = json!({"conditions": conditions, "summary": "not scaling: the cause"});
         let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
         assert_eq!(Report::new(&object, now).why(), "TargetNotFound: the cause\n");
+    }
+
+    #[test]
+    fn why_command_prints_once_what_a_member_is_doing() {
+        let now = Timestamp::UNIX_EPOCH;
+        let why = |reason: &str| {
+            let stable = json!({"type": "MembershipStable", "status": "False", "reason": reason, "message": "down: b drains", "lastTransitionTime": now});
+            let status = json!({"conditions": [stable], "summary": "down: low load; members: b drains"});
+            let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
+            Report::new(&object, now).why()
+        };
+        assert_eq!(why(reason::MEMBER_LEAVING), "down: low load\nb drains\n");
+        assert_eq!(
+            why(reason::STEP_STALLED),
+            "StepStalled: down: b drains\ndown: low load\n"
+        );
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use autoscaler_api::MembershipProfileSpec;
 use autoscaler_api::profile::{Asked, CredentialRule, HttpMethod, Recipient, StepUndo, TlsRule};
-use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with};
+use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with_pod_start};
 use jiff::Timestamp;
 
 use crate::expression::Expression;
@@ -102,9 +102,9 @@ impl Compiled {
         &self.0.machine
     }
 
-    /// Decides the next step of an operation with this profile.
-    pub fn advance(&self, operation: &Operation, event: &Event, now: Timestamp) -> Step {
-        step_with(operation, event, self.machine(), &self.outliving(), now)
+    /// Decides the next step of an operation with this profile. See [`step_with_pod_start`].
+    pub fn advance(&self, operation: &Operation, event: &Event, pod_start: Option<Timestamp>, now: Timestamp) -> Step {
+        step_with_pod_start(operation, event, self.machine(), &self.outliving(), pod_start, now)
     }
 
     /// Returns the drain steps whose effect outlives the member's pod, such as an entry in an exclusion list. The

@@ -20,11 +20,12 @@ mod execute;
 mod finalizer;
 mod live_target;
 mod member_check;
+mod permissions;
 mod queries;
 mod takeover;
 mod waits;
 
-pub(crate) use driver::{follow, reconcile_members, resume};
+pub(crate) use driver::{reconcile_members, resume};
 
 #[cfg(test)]
 mod tests;

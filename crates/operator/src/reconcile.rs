@@ -4,8 +4,8 @@
 use std::pin::pin;
 
 use autoscaler_api::Mode;
-use autoscaler_core::Replicas;
 use autoscaler_core::membership::Stop;
+use autoscaler_core::{Replicas, explain};
 use futures::future::{Either, select};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
@@ -81,7 +81,14 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         }
         let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
         let intent = intent_of(undecided, &acted);
-        membership::follow(&autoscaler.snapshot, &mut autoscaler.membership, intent);
+        let explanation = if autoscaler.has_members() {
+            explanation_of(&acted)
+        } else {
+            None
+        };
+        autoscaler
+            .membership
+            .record_evaluation(&autoscaler.snapshot, intent, explanation);
         Box::pin(reconcile_members(context, autoscaler)).await;
         return report(context, autoscaler, acted).await;
     }
@@ -242,7 +249,14 @@ async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
     autoscaler.apply_check_outcome(outcome);
 }
 
-/// Converts the result of an evaluation to an `Intent`. The membership code learns nothing else about the evaluation.
+/// Explains the decision that membership operations follow.
+fn explanation_of(acted: &Acted) -> Option<String> {
+    let decided = acted.decided()?;
+    let decision = decided.free.as_deref().unwrap_or(&decided.decision);
+    Some(explain::why(decision, decision.desired)).filter(|why| !why.is_empty())
+}
+
+/// Converts the result of an evaluation to an `Intent`. Nothing else of the evaluation affects membership operations.
 fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
     match acted {
         Acted::Decided { decided, .. } if decided.seen.mode != Mode::Active => undecided.stopped_by(Stop::NotActive),

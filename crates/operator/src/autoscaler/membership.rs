@@ -4,6 +4,7 @@ pub(crate) mod intent;
 pub(crate) mod leftovers;
 pub(crate) mod newcomers;
 pub(crate) mod past;
+pub(crate) mod pod_start;
 mod report;
 
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_DOING;
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
-use autoscaler_core::explain::whole_seconds;
+use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World};
 use autoscaler_core::{Replicas, Seconds};
 use autoscaler_member_client::{Acted, Pod};
@@ -24,6 +25,7 @@ use self::intent::Intent;
 use self::leftovers::{Leftovers, Settled};
 use self::newcomers::Newcomers;
 use self::past::PastOperations;
+use self::pod_start::{FirstStart, PodStart};
 pub(crate) use self::report::MembershipReport;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
@@ -72,8 +74,8 @@ pub(crate) struct MembershipState {
     report: Option<Box<MembershipReport>>,
     /// Whether this leader has set the finalizer. The snapshot has that information too, but may be out of date.
     has_finalizer: bool,
-    /// Whether the last check found the operation stalled.
-    is_stalled: bool,
+    /// The time when the operator last had all RBAC permissions for a leave.
+    permitted_at: Option<BootTime>,
     /// The time when the leader found that the status was lost (M13).
     status_lost_at: Option<BootTime>,
 }
@@ -108,7 +110,12 @@ struct Execution {
     act_error: Option<String>,
     /// The number of consecutive scale writes that the API server has rejected.
     rejected_writes: u32,
+    /// Whether the last check found the operation stalled.
+    is_stalled: bool,
     takeover: Takeover,
+    first_start: FirstStart,
+    /// The explanation of the decision that began the operation. A new leader does not have it.
+    cause: Option<Box<str>>,
 }
 
 /// The state of a new leader that has inherited an operation, while it waits for the previous leader's request (M15).
@@ -125,6 +132,9 @@ struct Takeover {
 #[derive(Debug, Default)]
 struct LastEvaluation {
     intent: Option<Intent>,
+    /// The explanation of the decision, with the metric's value. It is not part of `intent`, because a new value alone
+    /// needs no check.
+    explanation: Option<Box<str>>,
     /// Whether no membership check has seen `intent` yet. Checks run more often than evaluations, and each decision
     /// must be counted only once.
     is_new: bool,
@@ -173,7 +183,7 @@ impl MembershipState {
             last_check: None,
             report: None,
             has_finalizer: false,
-            is_stalled: false,
+            permitted_at: None,
             status_lost_at: None,
         }
     }
@@ -261,7 +271,8 @@ impl MembershipState {
 /// Transitions caused by evaluations and membership checks.
 impl MembershipState {
     /// Records the result of a new evaluation, and applies the annotations `retry` and `forget`.
-    pub(crate) fn record_evaluation(&mut self, snapshot: &Snapshot, intent: Intent) {
+    pub(crate) fn record_evaluation(&mut self, snapshot: &Snapshot, intent: Intent, explanation: Option<String>) {
+        self.evaluation.explanation = explanation.map(Into::into);
         if intent.is_stopped() && !self.is_busy() {
             // Cooldowns and stabilization windows restart when scaling resumes (R14). Drop the goal of earlier
             // operations, because continuing toward it would bypass them (M20).
@@ -347,6 +358,11 @@ impl MembershipState {
         pods.leftovers != Leftovers::None
     }
 
+    /// Records that the operator has all RBAC permissions for a leave.
+    pub(crate) fn record_permitted(&mut self, at: BootTime) {
+        self.permitted_at = Some(at);
+    }
+
     /// Records that a membership check could not run, so that another one is due at once.
     pub(crate) fn record_failed_check(&mut self) {
         self.last_check = None;
@@ -383,6 +399,7 @@ impl MembershipState {
     /// Starts an operation, which keeps `profile` until it ends (M9).
     pub(crate) fn begin_operation(&mut self, operation: Operation, profile: Arc<CheckedProfile>) {
         self.past.record_begin(&operation);
+        self.execution.cause.clone_from(&self.evaluation.explanation);
         self.set_profile(profile);
         self.update_operation(operation);
     }
@@ -408,9 +425,15 @@ impl MembershipState {
         self.current = CurrentOperation::Operation(Box::new(operation));
     }
 
+    /// Records how far the pod of the operation's member has come. Returns the time from which it has `stallSeconds`
+    /// to join (M8).
+    pub(crate) fn record_pod_start(&mut self, uid: &str, found: PodStart, now: Timestamp) -> Timestamp {
+        self.execution.first_start.record(uid, found, now)
+    }
+
     /// Records whether the operation is stalled. Returns `true` only when a stall begins.
     pub(crate) fn record_stall(&mut self, is_stalled: bool) -> bool {
-        let was_stalled = std::mem::replace(&mut self.is_stalled, is_stalled);
+        let was_stalled = std::mem::replace(&mut self.execution.is_stalled, is_stalled);
         is_stalled && !was_stalled
     }
 
@@ -436,7 +459,7 @@ impl MembershipState {
             return;
         };
         let event = Event::Replied(acted.reply);
-        let next = profile.compiled.advance(operation, &event, now).operation;
+        let next = profile.compiled.advance(operation, &event, None, now).operation;
         // A successful undo must not hide the error that caused the abort.
         if acted.error.is_some() || !matches!(next.work, Work::Leave(Leave::Aborting { .. })) {
             self.execution.act_error = acted.error;
@@ -529,6 +552,30 @@ impl MembershipState {
     /// Returns the HTTP error with which a member responded to the last drain, undo or forget request.
     pub(crate) fn act_error(&self) -> Option<&str> {
         self.execution.act_error.as_deref()
+    }
+
+    /// Returns whether the last check found the operation stalled.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.execution.is_stalled
+    }
+
+    /// Explains a scale write of `operation`: the decision that led to it, and what the member does.
+    pub(crate) fn why(&self, operation: &Operation) -> String {
+        let cause = match &self.execution.cause {
+            Some(cause) if operation.work != Work::Join(Join::Withdrawing) => Some(cause),
+            Some(_) | None => self.evaluation.explanation.as_ref(),
+        };
+        let doing = explain::operation(operation);
+        match cause {
+            Some(cause) => format!("{cause}; {doing}"),
+            None => doing,
+        }
+    }
+
+    /// Returns whether the RBAC permissions for a leave must be checked again (M14b).
+    pub(crate) fn is_permission_check_due(&self, now: BootTime) -> bool {
+        self.permitted_at
+            .is_none_or(|at| now.since(at) >= STEADY_STATE_INTERVAL)
     }
 
     pub(crate) fn past(&self) -> &PastOperations {

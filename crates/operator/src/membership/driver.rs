@@ -8,7 +8,7 @@ use autoscaler_api::conditions::Status;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 
 use super::member_check::CheckError;
-use super::{conditions, deletion, execute, finalizer, member_check, takeover};
+use super::{conditions, deletion, execute, finalizer, member_check, permissions, takeover};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
@@ -19,11 +19,6 @@ use crate::profiles::CheckedProfile;
 
 /// The interval between membership checks during an operation.
 const OPERATION_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Passes the result of an evaluation to the following membership checks.
-pub(crate) fn follow(snapshot: &Snapshot, membership: &mut MembershipState, intent: Intent) {
-    membership.record_evaluation(snapshot, intent);
-}
 
 /// Schedules checks for an inherited operation that can no longer be aborted, so that it does not wait for the new
 /// leader's first evaluation.
@@ -107,6 +102,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         }
         Err(error) => return report_failed_check(parts.snapshot, parts.membership, &error),
     };
+    let was_idle = !parts.membership.is_busy();
     let mut report = match parts.membership.operation().cloned() {
         Some(operation) if must_wait => takeover::look_ahead(context, parts, &check, &operation).await,
         Some(operation) => execute::advance(context, parts, &check, operation).await,
@@ -114,6 +110,9 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
     };
     if let Some(rejection) = &check.rejection {
         report.name_rejection(rejection);
+    }
+    if was_idle {
+        permissions::verify(context, parts, &check, &mut report).await;
     }
     let summary = LastCheck {
         at: check.at,
@@ -172,6 +171,12 @@ fn report_failed_check(snapshot: &Snapshot, membership: &mut MembershipState, er
     if let Some(operation) = membership.operation() {
         let (stable, doing) = conditions::stable_during_operation(operation, None, &snapshot.requests);
         report.stable = stable;
+        if membership.is_stalled()
+            && let Some(last) = membership.report()
+        {
+            // The check shows no progress, so the stall and its alert go on.
+            report.stable.1 = last.stable.1;
+        }
         report.add(error);
         report.doing = Some(format!("{doing}; {error}"));
     }

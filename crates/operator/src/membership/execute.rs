@@ -110,10 +110,13 @@ pub(super) async fn advance(
     let machine = check.profile.compiled.machine();
     let next = check.step(&before);
     let after = next.operation;
-    let wait = match &next.then {
+    let mut wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),
         Then::Act(_) | Then::Look | Then::End(_) => None,
     };
+    if parts.membership.is_stalled() && matches!(wait, None | Some(Wait::Step(_))) {
+        wait = waits::unmoved_step(&before, &after).or(wait);
+    }
     let described = wait.as_ref().map(|wait| waits::describe(&after, wait, check));
     let (stable, doing) = conditions::stable_during_operation(&after, described, &parts.snapshot.requests);
     let mut report = MembershipReport::new(conditions::healthy(check, Some(&after)), stable);
@@ -317,10 +320,10 @@ fn report_scale_write(
 ) {
     let now = check.now;
     let event = Event::Replied(written.reply());
-    let replied = check.profile.compiled.advance(operation, &event, now);
+    let replied = check.profile.compiled.advance(operation, &event, None, now);
     let is_rejected = matches!(written, ScaleWrite::Refused(_));
     let is_rejected_again = parts.membership.record_scale_write(replied.operation, is_rejected);
-    let why = explain::operation(operation);
+    let why = parts.membership.why(operation);
     let line = format!("{}: {from} -> {to}: {why}", whole_seconds(now));
     match written {
         ScaleWrite::Written(stored) if stored != from => {

@@ -18,6 +18,7 @@ use kube::{Api, Client, ResourceExt};
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::newcomers::PodTimes;
+use crate::autoscaler::membership::pod_start::PodStart;
 use crate::workload::scale_target::rolls;
 
 /// The taint with which an administrator marks a node as shut down (KEP-2268).
@@ -125,10 +126,7 @@ impl Reader<'_> {
                 tls,
             },
             is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
-            times: own
-                .iter()
-                .filter_map(|pod| Some((pod.uid()?, times(pod.status.as_ref()?))))
-                .collect(),
+            times: own.iter().filter_map(|pod| Some((pod.uid()?, times(pod)))).collect(),
             labels: own.iter().map(|pod| pod.labels().clone()).collect(),
             has_other_persistent_volume: spec.template.spec.iter().any(keeps_data),
             templates: spec
@@ -230,7 +228,7 @@ impl Reader<'_> {
         Ok(found.is_none_or(|found| found.metadata.deletion_timestamp.is_some()))
     }
 
-    fn to_api_error(&self, error: CallError, verb: &str, what: &'static str) -> ApiError {
+    pub(super) fn to_api_error(&self, error: CallError, verb: &str, what: &'static str) -> ApiError {
         match MissingBinding::from_error(&error, (verb, what), self.namespace, self.is_namespaced) {
             Some(permission) => ApiError::Forbidden(permission),
             None => ApiError::Call(error),
@@ -329,12 +327,14 @@ fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
     })
 }
 
-fn times(status: &v1::PodStatus) -> PodTimes {
+fn times(pod: &v1::Pod) -> PodTimes {
+    let status = pod.status.clone().unwrap_or_default();
     let mut conditions = status.conditions.iter().flatten();
     let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True");
     let started =
         |container: &v1::ContainerStatus| Some(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0);
     PodTimes {
+        start: PodStart::from_pod(pod),
         running_since: status.container_statuses.iter().flatten().filter_map(started).max(),
         ready_since: ready.map(|ready| ready.last_transition_time.as_ref().map(|at| at.0).unwrap_or_default()),
     }

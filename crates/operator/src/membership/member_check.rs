@@ -1,5 +1,5 @@
 //! Runs one membership check: reads the target, queries the members and builds the state machine's `World`. It changes
-//! nothing.
+//! nothing in the cluster.
 
 use std::sync::Arc;
 
@@ -19,6 +19,7 @@ use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::leftovers::disregard;
+use crate::autoscaler::membership::pod_start::PodStart;
 use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::clock::BootTime;
@@ -38,6 +39,8 @@ pub(super) struct MemberCheck {
     /// The ordinal of the member that the check examined: the operation's member, or the pod that was searched for
     /// leftover drain effects.
     pub about: u32,
+    /// The time from which the examined member's pod has `stallSeconds` to join. `None` if it has no node (M8).
+    pub pod_start: Option<Timestamp>,
     /// The name of a member that was removed without a drain.
     pub undrained: Option<String>,
     /// Messages for the user about failed requests and unreadable responses.
@@ -54,7 +57,9 @@ impl MemberCheck {
     /// Steps the state machine for `operation` with the result of this check.
     pub(super) fn step(&self, operation: &Operation) -> Step {
         let looked = Event::Looked(Box::new(self.world.clone()));
-        self.profile.compiled.advance(operation, &looked, self.now)
+        self.profile
+            .compiled
+            .advance(operation, &looked, self.pod_start, self.now)
     }
 }
 
@@ -105,7 +110,7 @@ impl CheckError {
 /// next pod that must be searched for leftover drain effects or, if there is none, the pod with the highest ordinal.
 pub(super) async fn check_members(
     context: &Context,
-    parts: &MembershipParts<'_>,
+    parts: &mut MembershipParts<'_>,
     reference: &ScaleTargetRef,
     profile: Arc<CheckedProfile>,
     intent: &Intent,
@@ -159,7 +164,16 @@ pub(super) async fn check_members(
         let missing = missing(parts.membership, operation, &seen, &request);
         seen.views.extend(missing);
     }
+    let pod_start = seen.subject.uid.as_ref().and_then(|uid| {
+        // The pod may have been created after the pods were listed.
+        let found = live
+            .times
+            .get(uid)
+            .map_or(Some(PodStart::UNKNOWN), |times| times.start)?;
+        Some(parts.membership.record_pod_start(uid, found, parts.began))
+    });
     Ok(MemberCheck {
+        pod_start,
         at,
         now: parts.began,
         undrained: left.map(|(_, name)| name),

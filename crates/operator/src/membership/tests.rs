@@ -9,6 +9,7 @@ mod left_behind;
 mod races;
 mod remembered;
 mod sizes;
+mod status;
 mod stays_ready;
 mod steady;
 mod takeover;

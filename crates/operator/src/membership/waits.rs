@@ -5,7 +5,7 @@
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership as explain;
-use autoscaler_core::membership::{Fact, Listed, Operation, Wait, Work};
+use autoscaler_core::membership::{Fact, Leave, Listed, Operation, Wait, Work};
 
 use super::member_check::MemberCheck;
 
@@ -40,12 +40,23 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
         Wait::StaleClaim if world.subject.has_stale_claim == Fact::Unknown => {
             format!("waiting until Kubernetes has deleted the volume claim of the previous pod of {name}")
         }
+        Wait::Joined if check.pod_start.is_some() && operation.looks.turned > 0 => {
+            let why = "the load no longer needs it, but a starting pod must join before it can be removed safely";
+            [
+                vec![general, why.to_owned()],
+                not_joined(operation, check),
+                check.trouble.clone(),
+            ]
+            .concat()
+            .join("; ")
+        }
         Wait::Joined | Wait::JoinStalled => [vec![general], not_joined(operation, check), check.trouble.clone()]
             .concat()
             .join("; "),
         // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
         Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
-        Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, world.progress) {
+        Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, operation.progress.map(|it| it.value))
+        {
             (Work::Leave(_), Some(left @ 1..)) => format!("{general}; progress: {left} items remain on the member"),
             _ => general,
         },
@@ -122,6 +133,18 @@ fn reason_of(wait: &Wait) -> Option<&'static str> {
         Wait::TargetReplaced => reason::TARGET_REPLACED,
         _ => return None,
     })
+}
+
+/// Returns the wait of a drain step that has not moved between two checks. If the step had stalled, it still has,
+/// even if the member now responds too late to show its progress, or the step is sent again.
+pub(super) fn unmoved_step(before: &Operation, after: &Operation) -> Option<Wait> {
+    let Work::Leave(Leave::Draining { step, .. }) = after.work else {
+        return None;
+    };
+    if before.work != after.work || before.progress != after.progress {
+        return None;
+    }
+    Some(Wait::Stalled(after.plan.steps.get(step)?.name.clone()))
 }
 
 /// Returns whether this wait counts as a stalled operation in the operator's metrics.

@@ -8,7 +8,9 @@ mod planning;
 
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::{ConditionType, clip, reason};
-use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS};
+use autoscaler_api::status::{
+    BEFORE_MEMBERS, MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS,
+};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
 use autoscaler_core::history::Readiness;
@@ -93,25 +95,30 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
     status.summary = status.summary.take().map(|summary| with_members(&summary, status));
 }
 
-/// Appends to the summary a reference to the membership condition that delays a change, if there is one. Changes can be
-/// delayed because members join and leave one at a time, and only while they respond. Replaces the reference that an
-/// earlier call appended.
+/// Appends to the summary what the members are doing. Replaces the text that an earlier call appended.
 fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
-    const POINTER: &str = "; the change waits for the cluster's members: see ";
-    let summary = summary.split(POINTER).next().unwrap_or_default();
-    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
-    let is_carried_out = condition(ConditionType::ScalingActive).is_some_and(|active| active.status == "True");
-    let is_wanted = is_carried_out && status.desired_replicas != status.current_replicas;
-    let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
-    let mut held = for_members.into_iter().filter_map(condition);
-    let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
-    match held.find(is_held) {
-        Some(held) if is_wanted => clip(
-            format!("{summary}{POINTER}{} ({})", held.type_, held.reason),
-            MAX_SUMMARY,
-        ),
-        _ => summary.to_owned(),
+    let decision = summary.split(BEFORE_MEMBERS).next().unwrap_or_default();
+    let Some(members) = members(status) else {
+        return decision.to_owned();
+    };
+    // Both texts may begin with words such as "scaling down from 3 to 2: ".
+    let heading = decision.split_inclusive(": ").next().unwrap_or_default();
+    let members = members.strip_prefix(heading).unwrap_or(members);
+    clip(format!("{decision}{BEFORE_MEMBERS}{members}"), MAX_SUMMARY)
+}
+
+/// Describes the operation in progress or, without one, why a desired change has not begun.
+fn members(status: &MetricAutoscalerStatus) -> Option<&str> {
+    if let Some(doing) = status.operation.as_ref().and_then(|operation| operation.doing.as_ref()) {
+        return Some(doing);
     }
+    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
+    if condition(ConditionType::ScalingActive)?.status != "True" || status.desired_replicas == status.current_replicas {
+        return None;
+    }
+    let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
+    let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
+    Some(&for_members.into_iter().filter_map(condition).find(is_held)?.message)
 }
 
 fn decided_status(

@@ -145,7 +145,7 @@ fn sent(call: &Call) -> Option<String> {
 }
 
 fn stored(call: &Call) -> Option<String> {
-    if call.method != "PATCH" {
+    if call.method != "PATCH" || call.path.contains("dryRun=") {
         return None;
     }
     if call.path.contains("/scale") {

@@ -17,8 +17,7 @@ use crate::autoscaler::spec::CompiledSpec;
 /// The result of the last evaluation, as input for membership checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Intent {
-    /// The autoscaler's generation at the evaluation, and whether it was being deleted.
-    version: (i64, bool),
+    version: Version,
     /// The decided replica counts. `None` if the evaluation made no decision.
     counts: Option<DesiredReplicas>,
     /// The replicas that the metrics recommend, before windows and rate limits. `None` if no metric is usable.
@@ -31,6 +30,14 @@ pub(crate) struct Intent {
     pub(crate) bounds: Option<(Replicas, Replicas)>,
     /// The scale-down cooldown.
     pub(crate) cooldown: Seconds,
+}
+
+/// The parts of an autoscaler whose change makes an evaluation obsolete. An annotation does not change the generation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Version {
+    generation: i64,
+    terminating: bool,
+    paused_until: Option<Timestamp>,
 }
 
 /// The desired replica counts of one decision. `at` is the replica count when the decision was made. It is needed
@@ -120,7 +127,7 @@ impl Intent {
         }
     }
 
-    /// Returns whether the autoscaler has been neither edited nor deleted since the evaluation. Otherwise the
+    /// Returns whether the autoscaler has not been edited, paused or deleted since the evaluation. Otherwise the
     /// evaluation's result may be obsolete.
     pub(crate) fn is_current(&self, snapshot: &Snapshot) -> bool {
         self.version == version(snapshot)
@@ -221,8 +228,12 @@ impl Intent {
     }
 }
 
-fn version(snapshot: &Snapshot) -> (i64, bool) {
-    (snapshot.generation, snapshot.terminating)
+fn version(snapshot: &Snapshot) -> Version {
+    Version {
+        generation: snapshot.generation,
+        terminating: snapshot.terminating,
+        paused_until: snapshot.requests.paused_until.clone().and_then(Result::ok),
+    }
 }
 
 /// Returns the reason to stop operations if the autoscaler is being deleted, or `spec.membership` was removed.

@@ -10,9 +10,13 @@ use autoscaler_core::membership::{Fact, Times, World};
 use autoscaler_member_client::Pod;
 use jiff::Timestamp;
 
+use super::pod_start::PodStart;
+
 /// The times that the kubelet reports for a pod.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PodTimes {
+    /// `None` if the pod has no node.
+    pub start: Option<PodStart>,
     /// When the last of its running containers started.
     pub running_since: Option<Timestamp>,
     /// The time when the pod became Ready, if it is Ready.
@@ -106,6 +110,7 @@ mod tests {
         #[case] is_new: bool,
     ) {
         let pod = PodTimes {
+            start: None,
             running_since: running.map(ago),
             ready_since: ready.map(ago),
         };

@@ -33,6 +33,9 @@ struct State {
     /// Whether pods stay Ready after the first step.
     stays_ready: bool,
     stopped: BTreeSet<u32>,
+    /// If set, a member never finishes the second step, and reports this progress.
+    #[expect(clippy::option_option, reason = "the progress can be unknown")]
+    stuck_at: Option<Option<i64>>,
     checks: u32,
     act_delay: Duration,
     /// The pods that fail to join the cluster.
@@ -59,6 +62,11 @@ impl Brokers {
 
     pub(super) fn members(&self) -> Vec<u32> {
         self.state.lock().unwrap().members.iter().copied().collect()
+    }
+
+    /// Keeps the second step from finishing. A `progress` of `None` stands for a late response.
+    pub(super) fn stick_at(&self, progress: Option<i64>) {
+        self.state.lock().unwrap().stuck_at = Some(progress);
     }
 
     /// Returns the number of checks so far.
@@ -168,7 +176,11 @@ impl Brokers {
             views: cluster.pods.iter().map(|pod| view(pod.ordinal)).collect(),
             subject: MemberFacts {
                 is_stopped: is_stopped.into(),
-                is_leaving: if is_stopped { Fact::Unknown } else { Fact::No },
+                is_leaving: if is_stopped || state.stuck_at.is_some() {
+                    Fact::Unknown
+                } else {
+                    Fact::No
+                },
                 is_idle: if is_stopped {
                     Fact::Unknown
                 } else {
@@ -180,7 +192,7 @@ impl Brokers {
             residue,
             drained,
             // Each session has one message.
-            progress: (!is_stopped).then_some(sessions),
+            progress: state.stuck_at.unwrap_or((!is_stopped).then_some(sessions)),
             trouble: Vec::new(),
             rejection: None,
         };
@@ -203,6 +215,7 @@ impl Brokers {
             let mut state = self.state.lock().unwrap();
             match effect {
                 Effect::Drain(step) if !operation.plan.steps[step].commits => drop(state.soft.insert(ordinal)),
+                Effect::Drain(_) if state.stuck_at.is_some() => {}
                 Effect::Drain(_) => {
                     state.members.remove(&ordinal);
                     state.stopped.insert(ordinal);

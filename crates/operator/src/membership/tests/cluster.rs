@@ -31,7 +31,7 @@ use crate::report::report;
 pub(super) struct TestCluster {
     pub(super) server: ScriptedServer,
     pub(super) autoscaler: Autoscaler,
-    brokers: Brokers,
+    pub(super) brokers: Brokers,
     context: Context,
     newest: watch::Sender<Arc<Snapshot>>,
     epoch: u64,
@@ -39,6 +39,8 @@ pub(super) struct TestCluster {
     is_watch_silent: bool,
     /// `cooldown.scaleDownSeconds`.
     pub(super) cooldown: Seconds,
+    /// The node of every pod.
+    pub(super) node: Option<&'static str>,
 }
 
 /// The phase just before the commit: the member's listeners are closed, and the next step cannot be undone.
@@ -95,6 +97,7 @@ impl TestCluster {
             turns: 0,
             is_watch_silent: false,
             cooldown: Seconds::ZERO,
+            node: Some("node"),
         };
         cluster.control();
         cluster
@@ -112,7 +115,7 @@ impl TestCluster {
             membership, snapshot, ..
         } = &mut self.autoscaler;
         if is_decision {
-            membership.record_evaluation(snapshot, intent);
+            membership.record_evaluation(snapshot, intent, None);
         } else {
             membership.set_intent_and_target(snapshot, intent);
         }
@@ -320,6 +323,23 @@ impl TestCluster {
         self.server.object("web")
     }
 
+    /// Returns the reason and the message of a stored condition, which are empty if it is missing.
+    pub(super) fn condition(&self, type_: &str) -> (String, String) {
+        let object = self.object();
+        let mut conditions = object["status"]["conditions"].as_array().unwrap().iter();
+        let found = conditions.find(|it| it["type"] == type_).unwrap_or_default();
+        ["reason", "message"]
+            .map(|field| found[field].as_str().unwrap_or_default().to_owned())
+            .into()
+    }
+
+    pub(super) fn edit_spec(&self, field: &str, value: Value) {
+        self.server.edit("web", |object| {
+            object["spec"][field] = value;
+            object["metadata"]["generation"] = json!(object["metadata"]["generation"].as_i64().unwrap_or(1) + 1);
+        });
+    }
+
     pub(super) fn annotate(&self, name: &str, value: &str) {
         let name = format!("metricautoscaler.dev/{name}");
         self.server
@@ -374,7 +394,7 @@ impl TestCluster {
                 "labels": {"app": "web"},
                 "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "uid": "t-1", "controller": true}],
             },
-            "spec": {"containers": []},
+            "spec": {"containers": [], "nodeName": self.node},
             "status": {"podIP": format!("10.0.0.{ordinal}"), "conditions": [{"type": "Ready", "status": ready}]},
         })
     }

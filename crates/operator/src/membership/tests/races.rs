@@ -26,13 +26,22 @@ async fn m8_pod_that_joins_just_after_the_check_is_drained_before_its_removal() 
     );
 }
 
+#[rstest]
+#[case::without_a_node(None, 0..30)]
+#[case::with_a_node(Some("node"), 300..330)]
 #[tokio::test(start_paused = true)]
-async fn m8_pod_that_never_joins_is_removed_without_a_drain() {
+async fn m8_pod_that_never_joins_is_removed_without_a_drain(
+    #[case] node: Option<&'static str>,
+    #[case] seconds: std::ops::Range<u64>,
+) {
     let mut cluster = TestCluster::new(3);
+    cluster.node = node;
     cluster.prevent_join(3);
     cluster.until(4, in_phase(Work::Join(Join::Patched))).await;
+    let began = tokio::time::Instant::now();
     cluster.turn(4).await;
     cluster.until_steady(3).await;
+    assert!(seconds.contains(&began.elapsed().as_secs()), "{:?}", began.elapsed());
     let done = cluster.server.done();
     assert!(
         done.contains(&"scale 4 > 3".to_owned()) && !done.iter().any(|line| line.starts_with("act ")),
@@ -108,14 +117,16 @@ async fn m2_one_throttled_status_write_delays_removing_a_drained_pod_only_briefl
 
 /// The watch has delivered the edit that pauses the autoscaler, so the last decision is obsolete even before the next
 /// evaluation.
+#[rstest]
 #[tokio::test(start_paused = true)]
-async fn m9_pausing_prevents_the_commit_without_waiting_for_an_evaluation() {
+async fn m9_pausing_prevents_the_commit_without_waiting_for_an_evaluation(#[values(false, true)] by_annotation: bool) {
     let mut cluster = TestCluster::new(3);
     cluster.until(2, in_phase(WOULD_COMMIT)).await;
-    cluster.server.edit("web", |object| {
-        object["spec"]["mode"] = json!("Paused");
-        object["metadata"]["generation"] = json!(2);
-    });
+    if by_annotation {
+        cluster.annotate("paused-until", "2999-01-01T00:00:00Z");
+    } else {
+        cluster.edit_spec("mode", json!("Paused"));
+    }
     for _ in 0..5 {
         cluster.run_membership_check().await;
     }

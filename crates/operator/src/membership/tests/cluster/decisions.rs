@@ -76,6 +76,10 @@ impl TestCluster {
         let (decision, free) = (decide(policy), at_any_pace.as_ref().map(decide));
         autoscaler.memory.history = decision.history.clone();
         let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, now).decided(&decision, free.as_ref());
-        autoscaler.membership.record_evaluation(&autoscaler.snapshot, intent);
+        autoscaler.membership.record_evaluation(
+            &autoscaler.snapshot,
+            intent,
+            autoscaler_core::explain::reason(&decision),
+        );
     }
 }

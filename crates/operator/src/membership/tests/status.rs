@@ -1,0 +1,52 @@
+//! Tests what the status reports about an operation.
+
+use std::time::Duration;
+
+use autoscaler_api::conditions::reason;
+use autoscaler_core::membership::{Leave, Work};
+use serde_json::json;
+
+use super::cluster::decisions::load;
+use super::cluster::{TestCluster, WOULD_COMMIT, in_phase};
+use crate::api_server::scripted::pods;
+
+#[tokio::test(start_paused = true)]
+async fn m19_stall_is_reported_until_the_step_makes_progress() {
+    let mut cluster = TestCluster::new(3);
+    cluster.until(2, in_phase(WOULD_COMMIT)).await;
+    for (progress, seconds, expected) in [
+        (Some(86), 305, reason::STEP_STALLED),
+        (None, 2, reason::STEP_STALLED),
+        (Some(85), 1, reason::MEMBER_LEAVING),
+        (Some(85), 305, reason::STEP_STALLED),
+    ] {
+        cluster.brokers.stick_at(progress);
+        for _ in 0..seconds {
+            cluster.turn(2).await;
+        }
+        assert_eq!(cluster.condition("MembershipStable").0, expected, "{progress:?}");
+    }
+    cluster.server.refuse(&pods(), 500);
+    cluster.wait_for_query(tokio::time::sleep(Duration::from_secs(3))).await;
+    assert_eq!(cluster.condition("MembershipHealthy").0, reason::NOT_PROBED);
+    assert_eq!(cluster.condition("MembershipStable").0, reason::STEP_STALLED);
+}
+
+#[tokio::test(start_paused = true)]
+async fn decision_names_the_value_that_began_the_leave_although_the_load_has_returned() {
+    let mut cluster = TestCluster::new(3);
+    cluster.edit_spec("behavior", json!({"scaleDown": {"stabilizationWindowSeconds": 0}}));
+    let mut members = 1.5;
+    for _ in 0..30 {
+        cluster.pass(Some(load(members)), &mut Vec::new()).await;
+        let committed = Work::Leave(Leave::Draining {
+            step: 1,
+            committed: true,
+        });
+        if in_phase(committed)(cluster.autoscaler.membership.current()) {
+            members = 3.0;
+        }
+    }
+    let line = cluster.object()["status"]["decisions"][0].to_string();
+    assert!(line.contains("3 -> 2: metric load: 50 per replica"), "{line}");
+}
