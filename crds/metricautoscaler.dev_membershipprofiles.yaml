@@ -1499,6 +1499,184 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
+              rebalance:
+                description: "The requests that move clients to new members, for autoscalers with spec.rebalance. Default: none."
+                type: object
+                required:
+                - clients
+                - connections
+                - disconnect
+                properties:
+                  clients:
+                    description: >-
+                      The query for the IDs of clients that are connected to this member. It returns
+                      at most 500 texts. The operator skips an ID with characters other than ASCII
+                      letters, digits and `-_.:/@`.
+                    type: object
+                    required:
+                    - expr
+                    - http
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        type: string
+                        maxLength: 512
+                        minLength: 1
+                      http:
+                        description: The request to the member.
+                        type: object
+                        required:
+                        - path
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          method:
+                            description: The HTTP method. Default GET.
+                            type: string
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                          path:
+                            description: A template for the URL path, without the query string.
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - name
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  type: string
+                                  maxLength: 1024
+                                  minLength: 1
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  type: string
+                                  maxLength: 1024
+                            maxItems: 16
+                            minItems: 1
+                  connections:
+                    description: >-
+                      The query for a member's number of client connections. It returns a list of
+                      whole numbers, such as one for each listener, and the operator adds them up.
+                    type: object
+                    required:
+                    - expr
+                    - http
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        type: string
+                        maxLength: 512
+                        minLength: 1
+                      http:
+                        description: The request to the member.
+                        type: object
+                        required:
+                        - path
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          method:
+                            description: The HTTP method. Default GET.
+                            type: string
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                          path:
+                            description: A template for the URL path, without the query string.
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - name
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  type: string
+                                  maxLength: 1024
+                                  minLength: 1
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  type: string
+                                  maxLength: 1024
+                            maxItems: 16
+                            minItems: 1
+                  disconnect:
+                    description: >-
+                      The request that closes one client's connection, and keeps its session. The
+                      variable item is the client's ID.
+                    type: object
+                    required:
+                    - path
+                    properties:
+                      body:
+                        description: "A template for the JSON body. Default: none."
+                        type: string
+                        maxLength: 1024
+                        minLength: 1
+                      method:
+                        description: The HTTP method. Default GET.
+                        type: string
+                        enum:
+                        - GET
+                        - POST
+                        - PUT
+                        - DELETE
+                      path:
+                        description: A template for the URL path, without the query string.
+                        type: string
+                        maxLength: 1024
+                        minLength: 1
+                      query:
+                        description: The URL query parameters. They are sent in this order.
+                        type: array
+                        items:
+                          type: object
+                          required:
+                          - name
+                          properties:
+                            name:
+                              description: >-
+                                A template for the parameter's name. If `value` is not set, the name is sent
+                                without '='.
+                              type: string
+                              maxLength: 1024
+                              minLength: 1
+                            value:
+                              description: "A template for the parameter's value. Default: none."
+                              type: string
+                              maxLength: 1024
+                        maxItems: 16
+                        minItems: 1
             required:
             - drained
             - member

@@ -638,6 +638,10 @@ spec:
                 enum:
                 - Enabled
                 - Disabled
+              rebalance:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Only in v1beta1.
             required:
             - maxReplicas
             - metrics
@@ -673,7 +677,7 @@ spec:
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:
@@ -2430,6 +2434,16 @@ spec:
                 enum:
                 - Enabled
                 - Disabled
+              rebalance:
+                description: "Moves connected clients to the new members, once after each scale-up. The operator disconnects clients of the fullest member until it has at most 20 percent more connections than the mean. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: no client is moved."
+                type: object
+                properties:
+                  clientsPerSecond:
+                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32. Default 10."
+                    default: 10
+                    type: integer
+                    maximum: 32
+                    minimum: 1
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2492,6 +2506,11 @@ spec:
                 ownerCheck cannot be Disabled with membership, because an owner that lowers the
                 replicas removes members without a drain
               fieldPath: .ownerCheck
+            - rule: "!has(self.rebalance) || has(self.membership)"
+              message: >-
+                rebalance requires membership, because the profile has the requests that move
+                clients
+              fieldPath: .rebalance
             - rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
               message: "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name"
               fieldPath: .metrics
@@ -2515,7 +2534,7 @@ spec:
                 format: date-time
                 type: string
               conditions:
-                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
+                description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
                   properties:
                     lastTransitionTime:

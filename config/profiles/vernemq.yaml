@@ -127,6 +127,27 @@ spec:
       - {name: node, value: $(leaving.name)}
     okWhen: json.type == 'text' && json.text == 'Done'
     refusedWhen: status in [400, 401, 403, 404, 405]
+  rebalance:
+    connections:
+      http: {path: /api/v1/listener/show}
+      expr: json.table.map(row, row.type in ['mqtt', 'mqtts', 'mqttws', 'mqttwss'], row.all_conns)
+    # --is_online=true would also match sessions that are moving away. A disconnect applies to the default mountpoint, so
+    # an ID from another mountpoint would select a different client.
+    clients:
+      http:
+        path: /api/v1/session/show
+        query:
+        - {name: --client_id}
+        - {name: --mountpoint}
+        - {name: --statename, value: online}
+        - {name: --node, value: $(member.name)}
+        - {name: --limit, value: "500"}
+      expr: json.table.map(row, row.mountpoint == '', row.client_id)
+    # session/disconnect/batch is not used, because it also counts offline sessions.
+    disconnect:
+      path: /api/v1/session/disconnect
+      query:
+      - {name: client-id, value: $(item)}
   quorum: One
   times:
     # Gossip runs every 15 s, and VerneMQ checks cluster readiness every 10 s.

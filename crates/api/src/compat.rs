@@ -107,6 +107,7 @@ impl From<MetricAutoscalerSpec> for Spec {
             forecast: None,
             busy_pods: None,
             max_replicas_from: None,
+            rebalance: None,
             data_checks: None,
             queue: None,
             owner_check: None,

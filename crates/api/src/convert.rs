@@ -21,7 +21,8 @@ pub use self::schedules::Calendar;
 #[expect(deprecated, reason = "the paths are released")]
 pub use crate::compat::v1alpha1_policy as policy;
 use crate::limits::{
-    MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY, MAX_WINDOW_SECONDS,
+    MAX_CLIENTS_PER_SECOND, MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY,
+    MAX_WINDOW_SECONDS,
 };
 use crate::{IntOrQuantity, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, SpecError, v1beta1};
 
@@ -35,6 +36,7 @@ impl v1beta1::Spec {
     pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
         let behavior = self.behavior.clone().unwrap_or_default();
         membership(self)?;
+        rebalance(self)?;
         schedules::validate(self)?;
         limiting_queries(self)?;
         Ok(Policy {
@@ -86,6 +88,18 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
             "can be used only if the target is a StatefulSet",
         ));
     }
+    Ok(())
+}
+
+fn rebalance(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+    let Some(rebalance) = &spec.rebalance else {
+        return Ok(());
+    };
+    if spec.membership.is_none() {
+        return Err(SpecError::new("spec.rebalance", "requires membership"));
+    }
+    let path = "spec.rebalance.clientsPerSecond";
+    in_range(path, rebalance.clients_per_second, 1, MAX_CLIENTS_PER_SECOND)?;
     Ok(())
 }
 

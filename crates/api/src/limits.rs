@@ -66,3 +66,5 @@ pub const MAX_HEADER_NAME: usize = 64;
 pub const MAX_ACT_SECONDS: i32 = 60;
 /// The maximum length of a Prometheus source's name, which is a DNS label.
 pub const MAX_SOURCE_NAME: usize = 63;
+/// The largest value of `rebalance.clientsPerSecond`.
+pub(crate) const MAX_CLIENTS_PER_SECOND: i32 = 32;

@@ -8,6 +8,7 @@
 
 pub mod act;
 pub mod question;
+mod rebalance;
 pub mod status;
 pub mod times;
 
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
+pub use rebalance::{ListQuery, RebalanceRequests};
 pub use status::{MembershipProfileStatus, accepted};
 pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 
@@ -116,6 +118,25 @@ pub struct MembershipProfileSpec {
     /// The timeouts and delays of membership operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<ProfileTimes>,
+}
+
+/// The spec of a `MembershipProfile`, with every field that this release supports. A get and replace with
+/// [`MembershipProfile`] deletes the fields that only this type has.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ProfileSpec {
+    /// The fields for leaves and joins. In JSON, they are at the top level of the spec.
+    #[serde(flatten)]
+    pub base: MembershipProfileSpec,
+    /// The requests that move clients to new members, for autoscalers with spec.rebalance. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<RebalanceRequests>,
+}
+
+impl From<MembershipProfileSpec> for ProfileSpec {
+    fn from(base: MembershipProfileSpec) -> Self {
+        Self { base, rebalance: None }
+    }
 }
 
 /// The name of a member, and how the operator reaches it.

@@ -10,6 +10,7 @@
 use kube::CustomResourceExt;
 use serde_json::Value;
 
+use crate::profile::ProfileSpec;
 pub use crate::v1beta1::obsolete::ONLY_OF_AN_HPA;
 use crate::{MembershipProfile, MetricAutoscaler, v1beta1};
 
@@ -28,7 +29,11 @@ pub fn custom_resource_definition() -> Value {
 
 /// Returns the [`MembershipProfile`] CRD exactly as it is in `crds/`.
 pub fn profile_definition() -> Value {
-    definition::<MembershipProfile>()
+    let mut definition = definition::<MembershipProfile>();
+    let schema = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+    v1beta1::crd::set_fields::<ProfileSpec>(&mut schema["properties"]["spec"]);
+    normalize(&mut definition);
+    definition
 }
 
 fn definition<Kind: CustomResourceExt>() -> Value {

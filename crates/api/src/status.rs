@@ -70,7 +70,7 @@ pub struct MetricAutoscalerStatus {
     pub asleep_since: Option<Time>,
 
     /// Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership
-    /// also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods and
+    /// also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and
     /// maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition:
     /// kubectl wait --for=condition=Ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

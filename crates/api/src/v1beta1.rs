@@ -10,6 +10,7 @@ mod names;
 pub(crate) mod obsolete;
 mod queries;
 mod queue;
+mod rebalance;
 mod schedule;
 pub(crate) mod source;
 mod spec;
@@ -24,6 +25,7 @@ pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use queries::{BusyPods, MaxReplicasFrom};
 pub(crate) use queue::FORMS as QUEUE_FORMS;
 pub use queue::Queue;
+pub use rebalance::Rebalance;
 pub use schedule::{Forecast, Schedule};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,

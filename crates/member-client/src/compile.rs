@@ -1,6 +1,7 @@
 //! Validates and compiles a `MembershipProfile` spec, without I/O. Reports every error with its field path.
 
 mod machine;
+mod rebalance;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,8 +9,8 @@ use std::time::Duration;
 
 use autoscaler_api::limits::{MAX_ACT_SECONDS, MAX_QUERY, MAX_STEPS, MAX_TEMPLATE};
 use autoscaler_api::profile::{
-    Act, Asked, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileStep, Question,
-    StepUndo, SubjectQuestions, TlsRule,
+    Act, Asked, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileSpec, ProfileStep,
+    Question, StepUndo, SubjectQuestions, TlsRule,
 };
 use autoscaler_api::{MembershipProfileSpec, SpecError};
 use autoscaler_core::membership::GateTime;
@@ -40,7 +41,7 @@ const MEMBER_VARIABLES: [&str; 6] = [
 
 impl Compiled {
     /// Compiles a profile, or returns all its errors.
-    pub fn compile(spec: &MembershipProfileSpec) -> Result<Self, Vec<SpecError>> {
+    pub fn compile(spec: &ProfileSpec) -> Result<Self, Vec<SpecError>> {
         let mut compiler = Compiler::default();
         let parts = compiler.profile(spec);
         match parts {
@@ -63,7 +64,8 @@ impl Compiler {
             .ok()
     }
 
-    fn profile(&mut self, spec: &MembershipProfileSpec) -> Option<Parts> {
+    fn profile(&mut self, whole: &ProfileSpec) -> Option<Parts> {
+        let spec = &whole.base;
         let each_member = Position::fixed(Asked::EachMember).without_subject();
         let access = self.access(&spec.member);
         let server_name = self.optional(spec.member.tls.as_ref(), Self::tls);
@@ -82,6 +84,7 @@ impl Compiler {
             compiler.question("spec.progress", ask, Position::fixed(Asked::Leaving).or_prometheus())
         });
         let forget = self.optional(spec.forget.as_ref(), |compiler, act| compiler.act("spec.forget", act));
+        let rebalance = self.optional(whole.rebalance.as_ref(), rebalance::requests);
         let machine = machine::profile(self, spec);
         let (name, port) = access?;
         let (idle, leaving) = subject?;
@@ -100,6 +103,7 @@ impl Compiler {
             drained: drained?,
             progress: progress?,
             forget: forget?,
+            rebalance: rebalance?,
         })
     }
 

@@ -5,6 +5,7 @@
 //!   `World`.
 //! - [`Members::act`] sends one act (a drain step, its undo, or a request to forget a member) and classifies the
 //!   response.
+//! - [`Members::connections`], [`Members::clients`] and [`Members::disconnect`] send the requests of a rebalance.
 //! - [`built_in`] returns a built-in profile.
 //!
 //! This crate makes no decisions, stores nothing, has no Kubernetes client and does not read the wall clock. It never
@@ -17,6 +18,7 @@ mod cluster;
 mod compile;
 mod expression;
 mod profile;
+mod rebalance;
 mod request_context;
 mod shipped;
 mod template;
@@ -27,6 +29,7 @@ pub use check::{CheckRequest, Found, MemberFacts, PromQlSource};
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
 pub use profile::Compiled;
+pub use rebalance::{ClientId, RebalanceRequest};
 pub use shipped::{BUILT_IN, built_in};
 pub use tls::{Tls, TlsError};
 
@@ -61,5 +64,20 @@ impl Members {
     /// passed (M15). If a request is not sent, the reply is `Unclear`.
     pub async fn act(&self, request: ActRequest<'_>, may_send: impl Fn(Duration) -> bool + Send + Sync) -> Acted {
         act::act(&self.0, request, may_send).await
+    }
+
+    /// Returns the number of client connections of a member.
+    pub async fn connections(&self, request: RebalanceRequest<'_>) -> Result<u32, String> {
+        request.connections(&self.0).await
+    }
+
+    /// Lists some connected clients of a member, and leaves out those whose IDs are not safe to send.
+    pub async fn clients(&self, request: RebalanceRequest<'_>) -> Result<Vec<ClientId>, String> {
+        request.clients(&self.0).await
+    }
+
+    /// Asks a member to disconnect a client. Only the connection counts show whether it did.
+    pub async fn disconnect(&self, request: RebalanceRequest<'_>, id: &ClientId) -> Result<(), String> {
+        request.disconnect(&self.0, id).await
     }
 }

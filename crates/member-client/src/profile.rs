@@ -33,6 +33,7 @@ pub(crate) struct Parts {
     pub(crate) drained: CompiledQuestion,
     pub(crate) progress: Option<CompiledQuestion>,
     pub(crate) forget: Option<ActPart>,
+    pub(crate) rebalance: Option<RebalancePart>,
 }
 
 /// A compiled question: a data source, and the expression that evaluates its response.
@@ -96,6 +97,21 @@ pub(crate) struct ActPart {
     pub(crate) timeout: Duration,
 }
 
+#[derive(Debug)]
+pub(crate) struct RebalancePart {
+    pub(crate) connections: ListPart,
+    pub(crate) clients: ListPart,
+    pub(crate) disconnect: Request,
+}
+
+#[derive(Debug)]
+pub(crate) struct ListPart {
+    /// The query's field path in the spec, for error messages.
+    pub(crate) field: &'static str,
+    pub(crate) request: Request,
+    pub(crate) expression: Expression,
+}
+
 impl Compiled {
     /// Returns the part of the profile that the core's state machine needs.
     pub fn machine(&self) -> &Profile {
@@ -124,12 +140,17 @@ impl Compiled {
         self.0.spec.subject.as_ref().and_then(|subject| subject.may_stay_ready) == Some(true)
     }
 
-    /// Returns the spec that the profile was compiled from.
+    /// Returns whether the profile has the requests that move clients.
+    pub fn can_rebalance(&self) -> bool {
+        self.0.rebalance.is_some()
+    }
+
+    /// Returns the fields for leaves and joins, which an operation stores. The rebalance requests are not among them.
     pub fn spec(&self) -> &MembershipProfileSpec {
         &self.0.spec
     }
 
-    /// Returns a hash of the spec, which changes with every edit.
+    /// Returns a hash of [`spec`](Self::spec), which changes with every edit of those fields.
     pub fn digest(&self) -> &str {
         &self.0.machine.digest
     }

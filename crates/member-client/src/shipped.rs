@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use autoscaler_api::MembershipProfile;
+use serde_json::Value;
 
 use crate::profile::Compiled;
 
@@ -27,6 +27,7 @@ pub fn built_in(name: &str) -> Option<Compiled> {
 }
 
 fn compiled(file: &str) -> Compiled {
-    let profile: MembershipProfile = serde_saphyr::from_str(file).expect("a shipped profile is a MembershipProfile");
-    Compiled::compile(&profile.spec).expect("a shipped profile compiles")
+    let mut object: Value = serde_saphyr::from_str(file).expect("a shipped profile is YAML");
+    let spec = serde_json::from_value(object["spec"].take()).expect("a shipped profile has a valid spec");
+    Compiled::compile(&spec).expect("a shipped profile compiles")
 }

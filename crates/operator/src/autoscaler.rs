@@ -9,6 +9,7 @@ pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
 pub(crate) mod queue_entry;
+pub(crate) mod rebalance;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
 pub(crate) mod status;
@@ -29,6 +30,7 @@ use self::membership::MembershipState;
 use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
+use self::rebalance::Rebalance;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
@@ -61,6 +63,8 @@ pub(crate) struct Autoscaler {
     pub busy_pods: Option<Box<BusyPodsState>>,
     /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
+    /// The state of `spec.rebalance`.
+    pub rebalance: Rebalance,
     /// The stored status, and the state of pending status writes.
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
@@ -120,6 +124,7 @@ impl Autoscaler {
             pods: None,
             forecasts: Forecasts::default(),
             membership,
+            rebalance: Rebalance::from_status(status),
             status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
             events: annotation_warning(&snapshot, now).into_iter().collect(),
             queue_entry: QueueEntry::default(),
@@ -230,6 +235,7 @@ impl Autoscaler {
             spec: &self.spec,
             memory: &self.memory,
             membership: &mut self.membership,
+            rebalance: &mut self.rebalance,
             status: &mut self.status,
             outcome: CheckOutcome::default(),
         }

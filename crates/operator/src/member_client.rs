@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use autoscaler_member_client::{ActRequest, Acted, CheckRequest, Found, Members, PromQlSource};
+use autoscaler_member_client::{
+    ActRequest, Acted, CheckRequest, ClientId, Found, Members, PromQlSource, RebalanceRequest,
+};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -17,6 +19,15 @@ pub(crate) trait MemberClient: Send + Sync {
 
     /// Sends one drain, undo or forget request, if `may_send` allows it at that moment.
     fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted>;
+
+    /// Returns the number of client connections of a member.
+    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>>;
+
+    /// Lists some connected clients of a member.
+    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>>;
+
+    /// Asks a member to disconnect a client.
+    fn disconnect<'a>(&'a self, request: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>>;
 }
 
 impl MemberClient for Members {
@@ -26,5 +37,17 @@ impl MemberClient for Members {
 
     fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted> {
         Self::act(self, request, may_send).boxed()
+    }
+
+    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>> {
+        Self::connections(self, request).boxed()
+    }
+
+    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
+        Self::clients(self, request).boxed()
+    }
+
+    fn disconnect<'a>(&'a self, request: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
+        Self::disconnect(self, request, id).boxed()
     }
 }

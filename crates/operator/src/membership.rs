@@ -22,6 +22,7 @@ mod live_target;
 mod member_check;
 mod permissions;
 mod queries;
+mod rebalance;
 mod takeover;
 mod waits;
 

@@ -8,8 +8,9 @@ mod status_writer;
 use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::profile::ProfileSpec;
 use autoscaler_api::status::MAX_STORED_PROFILE;
-use autoscaler_api::{MembershipProfile, MembershipProfileSpec, SpecError};
+use autoscaler_api::{MembershipProfile, SpecError};
 use autoscaler_member_client::{Compiled, built_in};
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject};
@@ -71,7 +72,7 @@ pub(crate) enum ProfileError {
 
 impl CheckedProfile {
     /// Compiles a spec, and checks that it fits into an operation's status.
-    fn new(spec: &MembershipProfileSpec) -> Result<Self, Vec<SpecError>> {
+    fn new(spec: &ProfileSpec) -> Result<Self, Vec<SpecError>> {
         Self::compiled(Compiled::compile(spec)?).map_err(|fault| vec![fault])
     }
 
@@ -121,7 +122,7 @@ impl Profiles {
 
     /// Returns the built-in profiles plus this one, for tests.
     #[cfg(test)]
-    pub(crate) fn with(name: &str, spec: &MembershipProfileSpec) -> Self {
+    pub(crate) fn with(name: &str, spec: &ProfileSpec) -> Self {
         let objects = Cache::new(|_| None);
         objects.put("", name, Arc::new(CheckedProfile::new(spec).map(Arc::new)));
         objects.complete();

@@ -1,7 +1,7 @@
 //! Fuzzes the profile compiler. Any expression and template must compile or be rejected with its field path, without a
 //! panic, abort or hang. A compiled profile must have a stable digest.
 
-use autoscaler_api::MembershipProfileSpec;
+use autoscaler_api::profile::ProfileSpec;
 use autoscaler_member_client::Compiled;
 use serde_json::json;
 
@@ -17,10 +17,10 @@ pub fn run(input: &[u8]) {
         },
         "drained": {"http": {"path": path, "query": [{"name": path, "value": path}], "body": path}, "expr": expression},
     });
-    let spec: MembershipProfileSpec = serde_json::from_value(spec).expect("it has the shape of a profile");
+    let spec: ProfileSpec = serde_json::from_value(spec).expect("it has the shape of a profile");
     match Compiled::compile(&spec) {
         Ok(compiled) => assert_eq!(
-            Compiled::compile(compiled.spec())
+            Compiled::compile(&compiled.spec().clone().into())
                 .map(|again| again.digest().to_owned())
                 .as_deref(),
             Ok(compiled.digest())

@@ -19,6 +19,8 @@ pub enum FeatureCondition {
     AbleToSelectPods,
     /// The query of `maxReplicasFrom` works.
     ReplicaCapAvailable,
+    /// The operator can move clients to new members.
+    AbleToRebalance,
 }
 
 /// A reason of a [`FeatureCondition`], with its documentation.
@@ -44,6 +46,7 @@ impl FeatureCondition {
         Self::ForecastAvailable,
         Self::AbleToSelectPods,
         Self::ReplicaCapAvailable,
+        Self::AbleToRebalance,
     ];
 
     /// Returns the value of the condition's `type` field.
@@ -53,6 +56,7 @@ impl FeatureCondition {
             Self::ForecastAvailable => "ForecastAvailable",
             Self::AbleToSelectPods => "AbleToSelectPods",
             Self::ReplicaCapAvailable => "ReplicaCapAvailable",
+            Self::AbleToRebalance => "AbleToRebalance",
         }
     }
 
@@ -67,6 +71,7 @@ impl FeatureCondition {
                 "With `spec.busyPods`: the operator knows which pods are busy, and can mark pods."
             }
             Self::ReplicaCapAvailable => "With `spec.maxReplicasFrom`: its query works.",
+            Self::AbleToRebalance => "With `spec.rebalance`: the operator can move clients to new members.",
         }
     }
 
@@ -140,4 +145,16 @@ reasons! {
     CAP_QUERY_FAILED = "CapQueryFailed", ReplicaCapAvailable, False,
         "The query failed, or its data is stale or incomplete. The cap causes no scale-down. Without a new result, it ends after five minutes.",
         "Run the query. It must return one number.";
+    WAITING_FOR_SCALE_UP = "WaitingForScaleUp", AbleToRebalance, True,
+        "The operator moves clients once a scale-up has ended, if the load still needs the new members.", "";
+    REBALANCING = "Rebalancing", AbleToRebalance, True,
+        "The operator is disconnecting clients of the fullest member, or waiting for them to reconnect.", "";
+    CLIENTS_BALANCED = "ClientsBalanced", AbleToRebalance, True,
+        "After the last scale-up, no member had more than 1.2 times the mean number of connections.", "";
+    REBALANCE_STOPPED = "RebalanceStopped", AbleToRebalance, False,
+        "The rebalance after the last scale-up ended before the connections were balanced. It is not repeated, and this reason stays until a member leaves or joins.",
+        "Fix the cause that the message names before the next scale-up. To clear the condition, remove `spec.rebalance` and add it again.";
+    REBALANCE_NOT_SUPPORTED = "RebalanceNotSupported", AbleToRebalance, False,
+        "The profile has no requests that move clients. Members still leave and join.",
+        "Add `spec.rebalance` to the MembershipProfile, or remove it from the autoscaler.";
 }

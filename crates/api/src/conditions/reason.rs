@@ -89,7 +89,7 @@ pub const EVENTS: &[(&str, &str)] = &[
         "An operation is blocked by a problem that you may have to fix. Always a Warning.",
     ),
     (
-        "the reason of SchedulesValid, ForecastAvailable, AbleToSelectPods or ReplicaCapAvailable",
+        "the reason of SchedulesValid, ForecastAvailable, AbleToSelectPods, ReplicaCapAvailable or AbleToRebalance",
         "The status or the reason of that condition has changed. The event is Normal if the status is True, and Warning if it is False.",
     ),
     (

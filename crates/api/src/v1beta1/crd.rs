@@ -18,7 +18,7 @@ use crate::parse::unseen_status;
 const CHANGED: [&str; 2] = ["minReplicas", "metrics"];
 
 /// The validation rules that only `v1beta1` has, as (rule, message, field path).
-const RULES: [(&str, &str, &str); 9] = [
+const RULES: [(&str, &str, &str); 10] = [
     (
         "!has(self.membership) || self.minReplicas > 0",
         "with membership the last member cannot leave: minReplicas must be at least 1",
@@ -58,6 +58,11 @@ const RULES: [(&str, &str, &str); 9] = [
         "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)",
         "ownerCheck cannot be Disabled with membership, because an owner that lowers the replicas removes members without a drain",
         ".ownerCheck",
+    ),
+    (
+        "!has(self.rebalance) || has(self.membership)",
+        "rebalance requires membership, because the profile has the requests that move clients",
+        ".rebalance",
     ),
     (
         "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))",
@@ -158,7 +163,7 @@ fn require_amounts(item: &mut Value) {
 }
 
 /// Sets a type's new and changed fields in the schema of an object. Uses the settings that kube uses for a resource.
-fn set_fields<Part: JsonSchema>(object: &mut Value) {
+pub(crate) fn set_fields<Part: JsonSchema>(object: &mut Value) {
     let settings = SchemaSettings::openapi3().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;

@@ -9,7 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Queue, Schedule, Status, named_metrics, parse_spec,
+    BusyPods, DataChecks, Forecast, MaxReplicasFrom, Metric, Queue, Rebalance, Schedule, Status, named_metrics,
+    parse_spec,
 };
 use crate::autoscaler::{fifteen, one};
 use crate::limits::{MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
@@ -131,6 +132,12 @@ pub struct Spec {
     /// backs off if the owner reverts its changes. Default Enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner_check: Option<OwnerCheck>,
+    /// Moves connected clients to the new members, once after each scale-up. The operator disconnects clients of the
+    /// fullest member until it has at most 20 percent more connections than the mean. The clients must reconnect by
+    /// themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile
+    /// that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: no client is moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<Rebalance>,
 }
 
 /// Whether the operator leaves a target alone whose owner has set its replica count.

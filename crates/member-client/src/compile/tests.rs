@@ -43,7 +43,7 @@ fn whole() -> Value {
 }
 
 fn compile(spec: Value) -> Result<Compiled, Vec<String>> {
-    let spec: MembershipProfileSpec = serde_json::from_value(spec).unwrap();
+    let spec: ProfileSpec = serde_json::from_value(spec).unwrap();
     Compiled::compile(&spec).map_err(|faults| faults.iter().map(ToString::to_string).collect())
 }
 
@@ -223,7 +223,7 @@ fn built_in_profiles_compile_and_match_the_shipped_files() {
         // An operation stores its profile in the status, so the profile must be small and survive a JSON round trip.
         let kept = serde_json::to_string(compiled.spec()).unwrap();
         assert!(kept.len() < 32_768, "{name}: {}", kept.len());
-        let again: MembershipProfileSpec = serde_json::from_str(&kept).unwrap();
+        let again: ProfileSpec = serde_json::from_str(&kept).unwrap();
         assert_eq!(Compiled::compile(&again).unwrap().digest(), compiled.digest());
     }
     assert!(built_in("none").is_none());

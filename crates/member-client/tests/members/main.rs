@@ -10,6 +10,7 @@ mod member;
 mod operation;
 mod program;
 mod prometheus;
+mod rebalance;
 mod replay;
 mod safety;
 mod simulator;

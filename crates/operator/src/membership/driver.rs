@@ -8,7 +8,7 @@ use autoscaler_api::conditions::Status;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 
 use super::member_check::CheckError;
-use super::{conditions, deletion, execute, finalizer, member_check, permissions, takeover};
+use super::{conditions, deletion, execute, finalizer, member_check, permissions, rebalance, takeover};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
@@ -39,6 +39,11 @@ pub(crate) fn resume(
 
 /// Runs a membership check if one is due, and acts on its result. The desired replicas come from the last evaluation.
 pub(crate) async fn reconcile_members(context: &Context, parts: &mut MembershipParts<'_>) {
+    check_if_due(context, parts).await;
+    rebalance::supervise(context, parts);
+}
+
+async fn check_if_due(context: &Context, parts: &mut MembershipParts<'_>) {
     parts.membership.begin_turn();
     let has_membership = parts.snapshot.spec().map(|spec| spec.membership.is_some());
     match parts.membership.current() {
@@ -68,7 +73,7 @@ pub(crate) async fn reconcile_members(context: &Context, parts: &mut MembershipP
     parts.membership.clamp_timestamps(parts.began);
     parts.membership.collect_reply(parts.began).await;
     let last_replicas = parts.memory.history.last_replicas;
-    if parts.membership.is_check_due(last_replicas, context.clock.boot()) {
+    if parts.membership.is_check_due(last_replicas, context.clock.boot()) || rebalance::needs_check(parts) {
         let report = check_and_act(context, parts).await;
         parts.membership.finish_check(report);
     }
@@ -113,6 +118,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
     }
     if was_idle {
         permissions::verify(context, parts, &check, &mut report).await;
+        rebalance::advance(context, parts, &check, &intent).await;
     }
     let summary = LastCheck {
         at: check.at,

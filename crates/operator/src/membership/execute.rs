@@ -526,6 +526,9 @@ pub(super) async fn end(
         return;
     }
     parts.membership.finish_operation();
+    if ended == Ended::Done && matches!(operation.work, Work::Join(_)) {
+        parts.rebalance.record_join(operation.from);
+    }
     if ended == Ended::Aborted(AbortCause::ReplicasChanged) {
         // Another writer changed the replicas, so wait for a new decision before the next operation (R20).
         parts

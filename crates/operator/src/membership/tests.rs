@@ -2,11 +2,13 @@
 //! point.
 
 mod brokers;
+mod clients;
 mod cluster;
 mod format_1;
 mod guards;
 mod left_behind;
 mod races;
+mod rebalance;
 mod remembered;
 mod sizes;
 mod status;

@@ -7,6 +7,7 @@ mod conditions;
 mod planning;
 
 use autoscaler_api::Mode;
+use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{
     BEFORE_MEMBERS, MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS,
@@ -85,6 +86,8 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
         &autoscaler.membership,
         now,
     );
+    let generation = Some(autoscaler.snapshot.generation);
+    FeatureCondition::AbleToRebalance.set(&mut status.conditions, autoscaler.rebalance.verdict(), generation, now);
     status.operation = autoscaler.membership.operation_status();
     status.membership = autoscaler.membership.past().status();
     if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {

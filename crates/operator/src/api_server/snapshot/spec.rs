@@ -1,7 +1,7 @@
 //! The compact form in which a spec is cached. Metrics are kept as JSON text, because a parsed metric takes about a
 //! kilobyte and is needed only to compile the spec.
 
-use autoscaler_api::v1beta1::Spec;
+use autoscaler_api::v1beta1::{Rebalance, Spec};
 use autoscaler_api::{Membership, Mode, ScaleTargetRef, SpecError};
 use kube::core::{DynamicObject, ObjectMeta};
 use serde_json::{Value, json};
@@ -13,6 +13,7 @@ pub(crate) struct CachedSpec {
     pub mode: Mode,
     pub interval_seconds: i32,
     pub membership: Option<Membership>,
+    pub rebalance: Option<Rebalance>,
     text: Box<str>,
 }
 
@@ -24,6 +25,7 @@ impl CachedSpec {
             mode: parsed.mode,
             interval_seconds: parsed.interval_seconds,
             membership: parsed.membership,
+            rebalance: parsed.rebalance,
             text: written.to_string().as_str().into(),
         }
     }

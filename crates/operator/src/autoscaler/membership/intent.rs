@@ -143,6 +143,11 @@ impl Intent {
         self.stop.is_some()
     }
 
+    /// Returns whether the metrics or a minimum call for more than this replica count, apart from any window.
+    pub(crate) fn needs_more_than(&self, replicas: Replicas) -> bool {
+        self.recommended > Some(replicas) || self.bounds.is_some_and(|(min, _)| min > replicas)
+    }
+
     /// Returns the reason why no operation begins.
     pub(crate) fn idle(&self) -> Idle {
         self.stop.map_or(Idle::AtGoal, Idle::Stop)

@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
 use autoscaler_member_client::{
-    ActRequest, Acted, CheckRequest, Cluster, Compiled, Found, MemberFacts, Members, PromQlSource,
+    ActRequest, Acted, CheckRequest, ClientId, Cluster, Compiled, Found, MemberFacts, Members, PromQlSource,
+    RebalanceRequest,
 };
 use futures::FutureExt;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, ready};
 use serde_json::Value;
 
+use super::clients::Clients;
 use crate::api_server::scripted::{ScriptedServer, stateful_set};
 use crate::member_client::{MaySend, MemberClient};
 
@@ -21,6 +23,7 @@ use crate::member_client::{MaySend, MemberClient};
 pub(super) struct Brokers {
     server: ScriptedServer,
     state: Arc<Mutex<State>>,
+    pub(super) clients: Arc<Mutex<Clients>>,
 }
 
 #[derive(Debug, Default)]
@@ -57,6 +60,7 @@ impl Brokers {
         Self {
             server: server.clone(),
             state: Arc::new(Mutex::new(state)),
+            clients: Arc::default(),
         }
     }
 
@@ -230,6 +234,19 @@ impl Brokers {
 }
 
 impl MemberClient for Brokers {
+    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>> {
+        ready(Ok(self.clients.lock().unwrap().count(request.pod.ordinal))).boxed()
+    }
+
+    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
+        ready(self.clients.lock().unwrap().list(request.pod.ordinal)).boxed()
+    }
+
+    fn disconnect<'a>(&'a self, _: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
+        self.clients.lock().unwrap().disconnect(id, &self.members());
+        ready(Ok(())).boxed()
+    }
+
     fn look<'a>(&'a self, request: CheckRequest<'a>, _: &'a dyn PromQlSource) -> BoxFuture<'a, Found> {
         let (profile, cluster, about) = (request.profile, request.cluster, request.about);
         let steps = profile.machine().drain.len();
