@@ -19,8 +19,10 @@ mod overtaken;
 mod panels;
 mod previous;
 pub(crate) mod profiles;
+mod pulse;
 mod rabbitmq;
 mod rbac;
+mod rebalance;
 mod status;
 mod traps;
 mod upgraded;
@@ -169,5 +171,5 @@ async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_tha
     cluster.wait_members(2).await;
     cluster.wait_steady().await;
     let rescales = cluster.env.events("broker", reason::SUCCESSFUL_RESCALE).await;
-    assert_contains(rescales[0].message.as_ref().unwrap(), "66.67 per replica");
+    assert_contains(rescales[0].message.as_ref().unwrap(), "66.667 per replica");
 }

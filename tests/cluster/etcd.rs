@@ -10,7 +10,7 @@ use std::time::Duration;
 use acceptance::docs::marked;
 use autoscaler_testkit::etcd::Writer;
 use autoscaler_testkit::revisions::Revisions;
-use autoscaler_testkit::wait::eventually_slowly;
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 
 use crate::example::{apply, read};
 use crate::test_namespace::{TestNamespace, with_namespace};
@@ -37,7 +37,7 @@ const SOON: &str = "patches:
 
 #[tokio::test]
 #[ignore = "needs root: make test-cluster"]
-async fn etcd_scales_from_3_to_5_to_3_without_losing_a_write() {
+async fn m8_etcd_scales_from_3_to_5_to_3_and_through_a_short_pulse_without_losing_a_write() {
     with_namespace("etcd", async |ns| {
         bind_membership_role(ns).await;
         let files = ["workload.yaml", "autoscaler.yaml"].map(|file| (file, read(ns, "etcd", file)));
@@ -56,6 +56,8 @@ async fn etcd_scales_from_3_to_5_to_3_without_losing_a_write() {
             wait_joined(ns, &reader, 5).await;
             let end = ["delete", "deployment", "etcd-reader", "--namespace", &ns.namespace];
             ns.installation.kubectl(&end).await;
+            wait_joined(ns, &reader, 3).await;
+            pulse(ns).await;
             wait_joined(ns, &reader, 3).await;
         };
         tokio::select! {
@@ -78,9 +80,29 @@ async fn etcd_scales_from_3_to_5_to_3_without_losing_a_write() {
         }
         assert_eq!(write_log.sizes().iter().max(), Some(&5), "{:?}", write_log.sizes());
         assert_eq!(write_log.broken(&revisions.seen().unwrap()), Vec::<String>::new());
-        assert_eq!(ns.written_replicas("etcd"), [2, 3, 4, 5, 4, 3]);
+        assert_eq!(ns.written_replicas("etcd"), [2, 3, 4, 5, 4, 3, 4, 3]);
+        let last = ns.get("MetricAutoscaler", "etcd").await["status"]["membership"]["lastResult"].to_string();
+        assert!(last.contains("scaled down from 4 to 3"), "{last}");
     })
     .await;
+}
+
+/// Makes the writer's traffic call for more members, but only until the fourth pod has a node.
+async fn pulse(ns: &TestNamespace) {
+    let set_target = async |value: &str| {
+        let patch =
+            format!(r#"[{{"op": "replace", "path": "/spec/metrics/0/target/averageValue", "value": "{value}"}}]"#);
+        ns.installation
+            .kubectl(&["patch", "mas", "etcd", "-n", &ns.namespace, "--type=json", "-p", &patch])
+            .await;
+    };
+    set_target("1m").await;
+    eventually("the fourth pod has a node", TIMEOUT, || async {
+        let pod = ns.installation.object("Pod", &ns.namespace, "etcd-3").await;
+        pod.is_ok_and(|pod| pod["spec"]["nodeName"].is_string())
+    })
+    .await;
+    set_target("100k").await;
 }
 
 /// Applies the guide's `RoleBinding` in this namespace.

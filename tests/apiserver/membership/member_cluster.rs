@@ -133,7 +133,7 @@ impl MemberCluster {
         self.env.prometheus.wait_for(&query, |seen| seen > 0.0).await;
     }
 
-    async fn set_netsplits(&self, count: f64) {
+    pub(super) async fn set_netsplits(&self, count: f64) {
         let series = "vernemq_netsplit_detected{pod=\"broker-0\"}";
         self.env.exporter.set(series, count);
         let query = format!("vernemq_netsplit_detected{{namespace=\"{}\"}}", self.env.namespace);
@@ -217,7 +217,7 @@ impl MemberCluster {
         self.wait("MembershipHealthy", status, reason).await
     }
 
-    async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
+    pub(super) async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
         eventually_slowly(&format!("{condition}={status}/{reason}"), TIMEOUT, || async {
             let found = self.env.status("broker").await.conditions;
             let current = found.iter().find(|found| found.type_ == condition);

@@ -1,5 +1,8 @@
 //! `make test-vernemq VERNEMQ=DIR`: the built-in profile on the brokers of a real VerneMQ release.
 
+mod devices;
+mod story;
+
 use std::net::Ipv4Addr;
 use std::path::Path;
 
@@ -7,7 +10,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::vernemq::{clients, release::Release};
-use autoscaler_testkit::wait::eventually_slowly;
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use rstest::rstest;
 
 use super::api_key::KEY;
@@ -27,32 +30,73 @@ impl Brokers {
     /// Starts the brokers one after the other. A pod is Ready as soon as its port is open, which is before it has
     /// joined.
     async fn start(count: u32, auth_mode: &str) -> Self {
+        Self::start_with(count, auth_mode, false).await
+    }
+
+    /// With `is_like_the_guide`, the brokers have volume claims, and become Ready only after 90 seconds.
+    async fn start_with(count: u32, auth_mode: &str, is_like_the_guide: bool) -> Self {
         let directory = std::env::var_os("VERNEMQ").expect("run make test-vernemq VERNEMQ=DIR");
         let release = Release::open(Path::new(&directory)).unwrap();
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
-            (options.has_claims, options.ready_after) = (false, 90);
+            (options.has_claims, options.ready_after) = (is_like_the_guide, 90);
             options.flags.push(format!("--auth-mode={auth_mode}"));
-            vernemq(&options, &release.program())
+            let mut set = vernemq(&options, &release.program());
+            if is_like_the_guide {
+                let annotations = set["spec"]["template"]["metadata"]["annotations"].as_object_mut();
+                annotations
+                    .unwrap()
+                    .retain(|name, _| !name.ends_with("/first-probed-at-once"));
+            }
+            set
         };
         let cluster = Box::pin(MemberCluster::start_with_set("vernemq", count, "Delete", set)).await;
         cluster.grant_permissions().await;
         let brokers = Self { cluster, release };
         brokers.wait_members(count).await;
         for ordinal in 0..count {
-            let labels = [
-                ("namespace", &*brokers.cluster.env.namespace),
-                ("pod", &format!("broker-{ordinal}")),
-            ];
-            let target = (brokers.address(ordinal), PORT).into();
-            brokers
-                .cluster
-                .env
-                .prometheus
-                .add_target("vernemq", target, &labels)
-                .unwrap();
+            brokers.scrape(&format!("broker-{ordinal}"), brokers.address(ordinal));
         }
         brokers
+    }
+
+    fn scrape(&self, pod: &str, address: Ipv4Addr) {
+        let env = &self.cluster.env;
+        let labels = [("namespace", &*env.namespace), ("pod", pod)];
+        env.prometheus
+            .add_target("vernemq", (address, PORT).into(), &labels)
+            .unwrap();
+    }
+
+    /// Gives the API key to the first broker. A new one gets it from the cluster.
+    async fn add_key(&self) {
+        let hosts = self.cluster.kubelet.directory().join("hosts");
+        let add = format!("api-key add key={KEY} scope=mgmt");
+        self.release
+            .admin(&self.cluster.member_name(0), &hosts, &add)
+            .await
+            .unwrap();
+    }
+
+    /// Creates the offline sessions on three brokers, and queues their messages.
+    async fn queue_messages(&self) {
+        let messages: Vec<_> = (0..10).map(|number| number.to_string()).collect();
+        for session in 0..3 * SESSIONS {
+            let (broker, client) = (self.address(session % 3), format!("client-{session}"));
+            let connection = eventually_slowly(&client, TIMEOUT, || clients::subscribe(broker, &client)).await;
+            connection.disconnect().await.unwrap();
+            clients::publish(broker, &client, &messages).await.unwrap();
+        }
+    }
+
+    /// Returns the number of queued messages that the offline sessions get. Panics if a session is lost.
+    async fn fetch_messages(&self, brokers: u32) -> usize {
+        let mut delivered = 0;
+        for session in 0..3 * SESSIONS {
+            let fetched = clients::fetch(self.address(session % brokers), &format!("client-{session}")).await;
+            delivered += fetched.unwrap().len();
+        }
+        delivered
     }
 
     fn address(&self, ordinal: u32) -> Ipv4Addr {
@@ -97,13 +141,7 @@ impl Brokers {
 async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: bool, #[case] expected: usize) {
     let brokers = Brokers::start(3, "noauth").await;
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
-    let messages: Vec<_> = (0..10).map(|number| number.to_string()).collect();
-    for session in 0..3 * SESSIONS {
-        let (broker, client) = (brokers.address(session % 3), format!("client-{session}"));
-        let connection = eventually_slowly(&client, TIMEOUT, || clients::subscribe(broker, &client)).await;
-        connection.disconnect().await.unwrap();
-        clients::publish(broker, &client, &messages).await.unwrap();
-    }
+    brokers.queue_messages().await;
     // A subscription that has not been replicated yet is lost if its broker stops without a drain.
     for ordinal in 0..3 {
         brokers.wait_subscriptions(ordinal, 3 * SESSIONS).await;
@@ -120,11 +158,7 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
     brokers.wait_members(2).await;
     cluster.wait_steady().await;
 
-    let mut delivered = 0;
-    for session in 0..3 * SESSIONS {
-        let fetched = clients::fetch(brokers.address(session % 2), &format!("client-{session}")).await;
-        delivered += fetched.unwrap().len();
-    }
+    let delivered = brokers.fetch_messages(2).await;
     println!(
         "with a drain: {drains}: {delivered} of {} queued messages",
         30 * SESSIONS
@@ -133,18 +167,37 @@ async fn queued_messages_survive_a_scale_down_only_with_a_drain(#[case] drains: 
     assert_eq!(env.events("broker", reason::UNDRAINED_REMOVAL).await.is_empty(), drains);
 }
 
-/// Only the first broker is given the key. The new one gets it from the cluster.
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m22_broker_joins_a_cluster_that_has_an_api_key() {
     let brokers = Brokers::start(1, "apikey").await;
-    let cluster = &brokers.cluster;
-    let first = cluster.member_name(0);
-    let (hosts, add) = (
-        cluster.kubelet.directory().join("hosts"),
-        format!("api-key add key={KEY} scope=mgmt"),
-    );
-    brokers.release.admin(&first, &hosts, &add).await.unwrap();
-    cluster.joins_with_the_key("vernemq", 2).await;
+    brokers.add_key().await;
+    brokers.cluster.joins_with_the_key("vernemq", 2).await;
     brokers.wait_members(2).await;
+}
+
+/// The brokers have no API key, because M22 alone would then keep the pod.
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m8_short_pulse_of_load_leaves_no_dead_member() {
+    let brokers = Brokers::start(1, "noauth").await;
+    let cluster = &brokers.cluster;
+    let env = &cluster.env;
+    let _operator = env.operator().await;
+    cluster.autoscale(200.0).await;
+    eventually("the scale-up", TIMEOUT, || async {
+        env.replicas("StatefulSet", "broker").await == 2
+    })
+    .await;
+    env.set_load(100.0).await;
+    eventually("the scale-down", TIMEOUT, || async {
+        env.replicas("StatefulSet", "broker").await == 1
+    })
+    .await;
+    cluster.wait_steady().await;
+
+    let members = Broker::at(brokers.address(0).into()).members().await.unwrap();
+    let described = cluster.describe().await;
+    assert_eq!(members, [(cluster.member_name(0), true)].into(), "{described}");
+    assert!(described.contains(&cluster.left_text(2)), "{described}");
 }

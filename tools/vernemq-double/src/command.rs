@@ -105,11 +105,10 @@ fn is_flag(token: &str) -> bool {
     token.starts_with('-') && token.parse::<i64>().is_err()
 }
 
-/// Splits `key=value`. Empty parts are dropped, as by Erlang's `string:tokens`.
+/// Splits `key=value` at the first equals sign.
 fn key_and_value(token: &str) -> Result<(String, String), Malformed> {
-    let parts: Vec<&str> = token.split('=').filter(|part| !part.is_empty()).collect();
-    match parts.as_slice() {
-        [key, value] => Ok(((*key).to_owned(), (*value).to_owned())),
+    match token.split_once('=') {
+        Some((key, value)) if !key.is_empty() && !value.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err(Malformed(format!("Invalid argument: {token}"))),
     }
 }

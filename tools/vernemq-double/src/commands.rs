@@ -46,7 +46,10 @@ pub(crate) enum ValidCommand {
         kind: &'static str,
         kill: bool,
     },
-    SessionShow,
+    SessionShow {
+        is_only_online: bool,
+        limit: usize,
+    },
     SessionDisconnect {
         client: Option<String>,
     },
@@ -93,7 +96,15 @@ impl ValidCommand {
                 .only(&[], &[("tls", 't'), ("mqtt", 'm')])
                 .map(|()| Self::ListenerShow),
             ["listener", verb] => listener(command, verb),
-            ["session", "show"] => command.only(&[], &[("limit", NONE)]).map(|()| Self::SessionShow),
+            ["session", "show"] => {
+                let flags = ["limit", "client_id", "mountpoint", "statename", "node"];
+                command.only(&[], &flags.map(|flag| (flag, NONE)))?;
+                let limit = command.value_of("limit", NONE).and_then(|limit| limit.parse().ok());
+                Ok(Self::SessionShow {
+                    is_only_online: command.value_of("statename", NONE) == Some("online"),
+                    limit: limit.unwrap_or(100),
+                })
+            }
             ["session", "disconnect"] => {
                 command.only(&["client-id"], &[("cleanup", 'c')])?;
                 let client = all("client-id").pop();
@@ -130,7 +141,7 @@ impl ValidCommand {
                 Outcome::Output(table(state.listeners.iter().map(|row| row.row(online))))
             }
             Self::Listener { verb, at, kind, kill } => change_listener(node, verb, at, kind, kill),
-            Self::SessionShow => Outcome::Output(session_show(node)),
+            Self::SessionShow { is_only_online, limit } => Outcome::Output(session_show(node, is_only_online, limit)),
             Self::SessionDisconnect { client } => match client {
                 Some(client) => {
                     crate::clients::disconnect(node, &client).await;
@@ -272,10 +283,14 @@ fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'s
     Outcome::Output(text("Done"))
 }
 
-/// Renders the session table, with VerneMQ's default limit of 100 rows.
-fn session_show(node: &Node) -> Value {
+/// Renders this node's sessions. VerneMQ lists those of all nodes, unless `--node` names one.
+fn session_show(node: &Node, is_only_online: bool, limit: usize) -> Value {
     let state = node.state();
-    let rows = state.queues.iter().take(100).map(|(client, queue)| {
+    let queues = state
+        .queues
+        .iter()
+        .filter(|(_, queue)| queue.is_online || !is_only_online);
+    let rows = queues.take(limit).map(|(client, queue)| {
         json!({"client_id": client, "is_online": queue.is_online, "mountpoint": "", "peer_host": null, "peer_port": null, "user": null})
     });
     table(rows)

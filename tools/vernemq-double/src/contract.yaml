@@ -124,6 +124,33 @@
   flags: ["--auth-mode=apikey"]
   ask: {path: /health/ping, status: 200, json: {status: OK}}
 
+# Sessions.
+- name: session show lists the connected clients of one node
+  source: ["vmq_info_cli.erl:vmq_ql_callback"]
+  verified: true
+  nodes: 2
+  given: [{online: {at: a, client: c1}}, {session: {at: a, client: c2}}, {online: {at: b, client: c3}}]
+  ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", status: 200}
+  later:
+  - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: [{client_id: c1, mountpoint: ""}]}}
+- name: session disconnect closes one connection and keeps its session, even if the ID looks like a flag
+  source: ["vmq_info_cli.erl:vmq_session_disconnect_cmd"]
+  verified: true
+  given: [{online: {at: a, client: --cleanup}}, {online: {at: a, client: "a_b.c:d/e@f"}}]
+  ask: {path: "/api/v1/session/disconnect?client-id=--cleanup", status: 200, json: {text: Done}}
+  later:
+  - ask: {path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, all_conns: 1}}}}
+  - ask: {path: /api/v1/session/show, json: {table: {<some>: {client_id: --cleanup, is_online: false}}}}
+  - ask: {path: "/api/v1/session/disconnect?client-id=a_b.c:d%2Fe@f", status: 200}
+  - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: []}}
+- name: an argument keeps an equals sign in its value
+  source: ["clique/clique_parser.erl:parse_kv_args"]
+  verified: true
+  given: [{online: {at: a, client: c1}}, {online: {at: a, client: c1=}}]
+  ask: {path: "/api/v1/session/disconnect?client-id=c1%3D", status: 200}
+  later:
+  - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: [{client_id: c1}]}}
+
 # Health, status, metrics.
 - name: a ping only shows that the process is running
   source: ["vmq_health_http.erl:35-36"]

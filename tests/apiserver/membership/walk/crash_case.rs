@@ -278,7 +278,7 @@ impl CrashCase {
 }
 
 /// Creates a copy of the VerneMQ profile with short times, because the simulator runs 20 times faster than VerneMQ.
-async fn install_profile(cluster: &MemberCluster, in_flight: u32) {
+pub(in super::super) async fn install_profile(cluster: &MemberCluster, in_flight: u32) {
     let namespace = &cluster.env.namespace;
     let mut profile = shipped();
     for (slow, quick) in [
