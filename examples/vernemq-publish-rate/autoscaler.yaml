@@ -12,15 +12,19 @@ spec:
   metrics:
   - name: publish-rate
     prometheus:
-      # PUBLISH frames that all brokers together receive in a second. Before VerneMQ 2.0 the metric had no prefix:
-      # mqtt_publish_received. "4" is MQTT 3.1.1; clients of MQTT 5 count under "5", without the matcher both do.
-      query: sum(rate(vernemq_mqtt_publish_received{namespace="default",mqtt_version="4"}[1m]))
+      # The messages that all brokers together receive in a second, with MQTT 3.1.1 and MQTT 5. The range holds four
+      # scrapes of 30 seconds. Before VerneMQ 2.0, the metric is called mqtt_publish_received.
+      query: sum(rate(vernemq_mqtt_publish_received{namespace="default"}[2m]))
     target:
-      # The total is divided by 0.06 a second for each broker: one message in 17 seconds.
-      averageValue: 60m
+      # Messages a second for each broker. This value suits load.yaml: replace it with what one of your brokers can take.
+      averageValue: 3
   cooldown:
     scaleUpSeconds: 30
     scaleDownSeconds: 300
   # Brokers leave and join one at a time, and no pod is removed before its broker has left.
   membership:
     profileName: vernemq
+  # After a scale-up, disconnect clients of the fullest broker, so that they reconnect to the new ones. Each disconnect
+  # publishes the client's last will.
+  rebalance:
+    clientsPerSecond: 10

@@ -1,5 +1,5 @@
-# One client that publishes every five seconds: 0.2 messages a second, so 4 brokers.
-# kubectl scale deployment mqtt-publisher --replicas=3 makes it 0.6 a second, so 10 brokers.
+# 50 clients that stay connected, with persistent sessions. Each publishes every five seconds: 10 messages a second, so
+# 4 brokers. kubectl scale deployment mqtt-publisher --replicas=3 makes it 30 a second, so 10 brokers.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -23,7 +23,15 @@ spec:
         - /bin/sh
         - -c
         - |
-          while true; do
-            mosquitto_pub -h vernemq -V mqttv311 -q 2 -t ecg/omniacare/devices -m "ecg of $(hostname)"
-            sleep 5
+          device() {
+            while true; do
+              while echo reading; do sleep 5; done |
+                mosquitto_pub -h vernemq -V "$2" -i "$1" --disable-clean-session -q 1 -t "devices/$1" --stdin-line
+              sleep 1
+            done
+          }
+          for number in $(seq 25); do
+            device "$(hostname)-a$number" mqttv311 &
+            device "$(hostname)-b$number" mqttv5 &
           done
+          wait

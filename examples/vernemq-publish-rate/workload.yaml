@@ -105,6 +105,10 @@ metadata:
   name: vernemq
 spec:
   serviceName: vernemq-headless
+  # A former member cannot join again with its old data. A scale-down by hand also deletes the claim, with messages that
+  # no other broker has, so turn on members.guard in the operator's chart.
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: Delete
   selector:
     matchLabels:
       app.kubernetes.io/name: vernemq
@@ -177,8 +181,14 @@ spec:
         - name: log
           mountPath: /vernemq/log
       volumes:
-      # Empty at every start, because the cluster rejects a former member that returns with old data.
-      - name: data
-        emptyDir: {}
       - name: log
         emptyDir: {}
+  # Only one broker has each queued message. Without claims, a rolling update would lose all of them.
+  volumeClaimTemplates:
+  - metadata:
+      name: data
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests:
+          storage: 5Gi

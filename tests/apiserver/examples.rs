@@ -121,7 +121,7 @@ fn examples_have_their_documented_bounds_and_target_values() {
         });
         numbers.collect()
     };
-    let vernemq = json!(["vernemq", 1, 10, [{"averageValue": "60m"}]]);
+    let vernemq = json!(["vernemq", 1, 10, [{"averageValue": 3}]]);
     assert_eq!(numbers("vernemq-publish-rate"), [vernemq]);
     let metrics_app = json!(["metrics-app", 2, 5, [{"averageValue": 20}]]);
     let nginx = json!(["nginx", 2, 5, [{"value": 20}]]);
@@ -147,7 +147,7 @@ async fn vernemq_example_reads_the_publish_rate() {
     let namespace = example.env.namespace.clone();
     let mut exported = Exported::new().await;
     let brokers = pods(&namespace, "app.kubernetes.io/name=vernemq", 2).await;
-    for (Pod { name, ip }, per_second) in brokers.iter().zip([0.15, 0.05]) {
+    for (Pod { name, ip }, per_second) in brokers.iter().zip([6.0, 2.0]) {
         let instance = format!("{ip}:8888");
         let labels = [
             ("job", "vernemq"),
@@ -159,16 +159,16 @@ async fn vernemq_example_reads_the_publish_rate() {
         let host = format!("VerneMQ@{name}.vernemq-headless.{namespace}.svc.cluster.local");
         let of = |version| [("node", &*host), ("mqtt_version", version)];
         target.counter("vernemq_mqtt_publish_received", &of("4"), per_second);
-        target.counter("vernemq_mqtt_publish_received", &of("5"), 7.0);
+        target.counter("vernemq_mqtt_publish_received", &of("5"), 1.0);
         target.counter("mqtt_publish_received", &of("4"), 3.0 * per_second);
-        target.counter("mqtt_publish_received", &of("5"), 7.0);
+        target.counter("mqtt_publish_received", &of("5"), 1.0);
     }
     let query = example.query("vernemq", "publish-rate");
     let before_two = query.replace("vernemq_mqtt", "mqtt");
     let expectation = Expectation {
         namespaces: &[&namespace],
         own: (PodNames::for_stateful_set("vernemq"), 2),
-        results: &[(query, 0.2), (before_two, 0.6)],
+        results: &[(query, 10.0), (before_two, 26.0)],
         // These pods run no brokers. `membership.rs` tests the scaling against the VerneMQ simulator.
         replicas: &[],
         load: "vernemq_mqtt_publish_received",

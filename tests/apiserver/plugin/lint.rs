@@ -151,6 +151,20 @@ async fn examples_pass_lint() {
             assert_eq!(code, 0, "{output}{errors}");
         }
     }
+    // VerneMQ's chart has a longer scrape interval.
+    let file = repository().join("examples/vernemq-publish-rate/autoscaler.yaml");
+    let (code, output, errors) = mas(
+        &[
+            "lint",
+            "--strict",
+            "--scrape-interval=30s",
+            "-f",
+            file.to_str().unwrap(),
+        ],
+        &[],
+    )
+    .await;
+    assert_eq!(code, 0, "{output}{errors}");
 }
 
 #[tokio::test]

@@ -64,11 +64,15 @@ impl Cluster {
     /// Applies a file from `examples`, with the changes that the demo's introduction lists.
     pub(crate) async fn apply(&self, file: &str) -> Result<String> {
         let command = format!("create --dry-run=client -ojson -f examples/{file}");
-        let text = kubectl(&self.plane, &command).await?.replace("[1m]", "[4s]");
+        let text = kubectl(&self.plane, &command).await?;
+        let text = text.replace("[1m]", "[4s]").replace("[2m]", "[4s]");
         let mut objects: Vec<Value> = Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?;
         objects.retain(|object| object["metadata"]["name"] != "nginx");
         for object in &mut objects {
             speed_up(object);
+            if let Some(claims) = object.pointer_mut("/spec/volumeClaimTemplates") {
+                *claims = json!([]);
+            }
             if let Some(pod) = object.pointer_mut("/spec/template/spec") {
                 // The kubelet has no images, and its node has a taint.
                 *pod = json!({
@@ -118,7 +122,8 @@ fn speed_up(object: &mut Value) {
             spec["behavior"]["scaleDown"]["stabilizationWindowSeconds"] = json!(4);
             spec["cooldown"] = Value::Null;
         } else {
-            spec.as_object_mut().and_then(|spec| spec.remove("membership"));
+            spec["membership"] = Value::Null;
+            spec["rebalance"] = Value::Null;
         }
     }
 }

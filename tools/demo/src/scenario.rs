@@ -15,7 +15,7 @@ use crate::workload::Workload;
 pub(crate) const BROKERS: Workload = Workload {
     name: "vernemq",
     kind: "StatefulSet",
-    replica_range: (1, 4), // 0.2 messages a second, 0.06 of them for each broker
+    replica_range: (1, 4), // 10 messages a second, 3 of them for each broker
 };
 const APP: Workload = Workload {
     name: "metrics-app",
@@ -31,23 +31,24 @@ const AT_PEAK: Duration = Duration::from_secs(4);
 pub(crate) const NEXT: &str = "\nNext: `KEEP=1 make demo` keeps the cluster running for you to explore; README.md has a first autoscaler for your own cluster.";
 
 const LEGEND: &str = "
-METRIC/TARGET compares the metric with its target, both per replica (avg); 60m is 0.060. DESIRED is what the operator
+METRIC/TARGET compares the metric with its target, both per replica (avg); 500m is 0.5. DESIRED is what the operator
 decided, and REPLICAS what the workload has (# is Ready, . is starting or stopping). REASON is shortened from the status.\n";
 
 pub(crate) fn introduce() {
     let title = "MetricAutoscaler demo: workloads scale up and down on Prometheus metrics";
     let text = "
-  part 1  vernemq      StatefulSet  one replica per 0.06 MQTT messages per second       examples/vernemq-publish-rate
+  part 1  vernemq      StatefulSet  one replica per 3 MQTT messages per second          examples/vernemq-publish-rate
           metrics-app  Deployment   scales up when a gauge exceeds 20, down when below  examples/fake-load
   part 2  etcd         StatefulSet  members leave the cluster before their pods stop    examples/etcd
 
 Real: kube-apiserver and its controllers, Prometheus, the operator with the RBAC permissions of config/rbac, and the
 etcd cluster of part 2. Simulated: the containers of part 1. Each of their pods is an idle process, and two
-exporters serve the metrics that the pods would serve. No broker runs there, so vernemq has no spec.membership.
+exporters serve the metrics that the pods would serve. No broker runs there, so vernemq has no spec.membership,
+no spec.rebalance and no volume claims.
 Everything runs on this machine, is not reachable from the network, and is removed at the end.
 
-Time runs 15 times as fast: each duration in the examples is divided by 15. A query is sent every 1 s instead of every
-15 s and looks back [4s] instead of [1m]. A scale-down waits for 20 s of lower load (vernemq; by default 300 s) or 4 s
+Time runs 15 times as fast: the durations in the examples are shortened. A query is sent every 1 s instead of every
+15 s and looks back [4s] instead of minutes. A scale-down waits for 20 s of lower load (vernemq; by default 300 s) or 4 s
 (the others). vernemq has cooldowns too: 2 s for scaling up (30 s in the example), 20 s for scaling down (300 s).
 The second Deployment of fake-load is left out.
 ";
@@ -164,7 +165,7 @@ async fn follow(cluster: &Cluster) -> Result<String> {
         if brokers.len() == 1 {
             note("apply -f examples/fake-load/load.yaml  # the gauge oscillates between 5 and 35");
             cluster.apply("fake-load/load.yaml").await?;
-            note("apply -f examples/vernemq-publish-rate/load.yaml  # 0.2 messages a second");
+            note("apply -f examples/vernemq-publish-rate/load.yaml  # 10 messages a second");
             cluster.apply("vernemq-publish-rate/load.yaml").await?;
         }
         peaked = peaked.or(brokers
@@ -186,7 +187,7 @@ pub(crate) fn print_exploration_hints(cluster: &Cluster) -> Result<()> {
         "  export KUBECONFIG={}
   alias kubectl={}
   kubectl get mas --watch
-  kubectl scale deployment mqtt-publisher --replicas=2    # 0.4 messages a second: 7 brokers; 3 publishers: 10; 0: no load
+  kubectl scale deployment mqtt-publisher --replicas=2    # 20 messages a second: 7 brokers; 3 publishers: 10; 0: no load
   kubectl edit configmap fake-load                        # middle, amplitude and period of the sine wave
   Prometheus          {}
   operator's metrics  http://{}/metrics
