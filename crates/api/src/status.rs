@@ -19,7 +19,7 @@ use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, 
 /// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;
 /// The text in `summary` that separates the decision from what the members of the cluster are doing.
-pub const BEFORE_MEMBERS: &str = "; members: ";
+pub const MEMBERS_SEPARATOR: &str = "; members: ";
 /// The maximum length of `targets` in characters.
 pub const MAX_TARGETS: usize = 512;
 /// The maximum number of lines in `decisions`.

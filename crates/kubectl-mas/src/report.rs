@@ -3,7 +3,7 @@
 
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
-use autoscaler_api::status::BEFORE_MEMBERS;
+use autoscaler_api::status::MEMBERS_SEPARATOR;
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -133,13 +133,13 @@ impl Report {
             .iter()
             .map(|problem| format!("{}: {}", problem.reason, problem.message));
         let repeats = |summary: &str, message: &str| {
-            message.split(BEFORE_MEMBERS).next() == Some(summary) || self.is_blocked && summary.ends_with(message)
+            message.split(MEMBERS_SEPARATOR).next() == Some(summary) || self.is_blocked && summary.ends_with(message)
         };
         let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
         let mut parts = self
             .summary
             .iter()
-            .flat_map(|summary| summary.splitn(2, BEFORE_MEMBERS));
+            .flat_map(|summary| summary.splitn(2, MEMBERS_SEPARATOR));
         let summary = parts.next().map(str::to_owned).filter(is_new);
         let members = parts.next().map(str::to_owned);
         let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));

@@ -29,7 +29,7 @@ pub use check::{CheckRequest, Found, MemberFacts, PromQlSource};
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
 pub use profile::Compiled;
-pub use rebalance::{ClientId, RebalanceRequest};
+pub use rebalance::{ClientId, RebalanceMember};
 pub use shipped::{BUILT_IN, built_in};
 pub use tls::{Tls, TlsError};
 
@@ -67,17 +67,17 @@ impl Members {
     }
 
     /// Returns the number of client connections of a member.
-    pub async fn connections(&self, request: RebalanceRequest<'_>) -> Result<u32, String> {
-        request.connections(&self.0).await
+    pub async fn connections(&self, member: RebalanceMember<'_>) -> Result<u32, String> {
+        member.connections(&self.0).await
     }
 
     /// Lists some connected clients of a member, and leaves out those whose IDs are not safe to send.
-    pub async fn clients(&self, request: RebalanceRequest<'_>) -> Result<Vec<ClientId>, String> {
-        request.clients(&self.0).await
+    pub async fn clients(&self, member: RebalanceMember<'_>) -> Result<Vec<ClientId>, String> {
+        member.clients(&self.0).await
     }
 
     /// Asks a member to disconnect a client. Only the connection counts show whether it did.
-    pub async fn disconnect(&self, request: RebalanceRequest<'_>, id: &ClientId) -> Result<(), String> {
-        request.disconnect(&self.0, id).await
+    pub async fn disconnect(&self, member: RebalanceMember<'_>, id: &ClientId) -> Result<(), String> {
+        member.disconnect(&self.0, id).await
     }
 }

@@ -30,7 +30,7 @@ impl ClientId {
 
 /// The member that gets a rebalance request.
 #[derive(Debug, Clone, Copy)]
-pub struct RebalanceRequest<'a> {
+pub struct RebalanceMember<'a> {
     /// The profile that defines the requests.
     pub profile: &'a Compiled,
     /// The `StatefulSet` and its pods.
@@ -39,7 +39,7 @@ pub struct RebalanceRequest<'a> {
     pub pod: &'a Pod,
 }
 
-impl RebalanceRequest<'_> {
+impl RebalanceMember<'_> {
     pub(crate) async fn connections(&self, client: &Client) -> Result<u32, String> {
         let sum = |list: &Value| {
             let Value::List(counts) = list else { return None };
@@ -80,8 +80,8 @@ impl RebalanceRequest<'_> {
         let result = query.expression.evaluate(&variables).as_ref().and_then(read);
         result.ok_or_else(|| {
             format!(
-                "the response of {} does not fit the profile's {}",
-                self.pod.name, query.field
+                "cannot evaluate the profile's {}.expr on the response of {}",
+                query.field, self.pod.name
             )
         })
     }
@@ -89,7 +89,8 @@ impl RebalanceRequest<'_> {
     async fn send(&self, client: &Client, request: &Request, item: Option<&Value>) -> Result<Response, String> {
         let context = self.context();
         let request = context.request(request, self.pod, item);
-        let request = request.ok_or("a rebalance request of the profile is too long, or uses a field of item")?;
+        let request = request
+            .ok_or("cannot build a rebalance request: it is too long, or uses $(item.FIELD) instead of $(item)")?;
         let response = query_member(client, &context, self.pod.ordinal, &request).await;
         let response = response.map_err(|failure| format!("{} {failure}", self.pod.name))?;
         if !is_success(response.status) {

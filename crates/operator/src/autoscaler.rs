@@ -30,7 +30,7 @@ use self::membership::MembershipState;
 use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
-use self::rebalance::Rebalance;
+use self::rebalance::RebalanceState;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
@@ -64,7 +64,7 @@ pub(crate) struct Autoscaler {
     /// The state of the target's members, and the operation in progress.
     pub membership: MembershipState,
     /// The state of `spec.rebalance`.
-    pub rebalance: Rebalance,
+    pub rebalance: RebalanceState,
     /// The stored status, and the state of pending status writes.
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
@@ -124,7 +124,7 @@ impl Autoscaler {
             pods: None,
             forecasts: Forecasts::default(),
             membership,
-            rebalance: Rebalance::from_status(status),
+            rebalance: RebalanceState::from_status(status),
             status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
             events: annotation_warning(&snapshot, now).into_iter().collect(),
             queue_entry: QueueEntry::default(),

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use autoscaler_member_client::{
-    ActRequest, Acted, CheckRequest, ClientId, Found, Members, PromQlSource, RebalanceRequest,
+    ActRequest, Acted, CheckRequest, ClientId, Found, Members, PromQlSource, RebalanceMember,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -21,13 +21,13 @@ pub(crate) trait MemberClient: Send + Sync {
     fn act<'a>(&'a self, request: ActRequest<'a>, may_send: MaySend) -> BoxFuture<'a, Acted>;
 
     /// Returns the number of client connections of a member.
-    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>>;
+    fn connections<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<u32, String>>;
 
     /// Lists some connected clients of a member.
-    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>>;
+    fn clients<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>>;
 
     /// Asks a member to disconnect a client.
-    fn disconnect<'a>(&'a self, request: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>>;
+    fn disconnect<'a>(&'a self, member: RebalanceMember<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>>;
 }
 
 impl MemberClient for Members {
@@ -39,15 +39,15 @@ impl MemberClient for Members {
         Self::act(self, request, may_send).boxed()
     }
 
-    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>> {
-        Self::connections(self, request).boxed()
+    fn connections<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<u32, String>> {
+        Self::connections(self, member).boxed()
     }
 
-    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
-        Self::clients(self, request).boxed()
+    fn clients<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
+        Self::clients(self, member).boxed()
     }
 
-    fn disconnect<'a>(&'a self, request: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
-        Self::disconnect(self, request, id).boxed()
+    fn disconnect<'a>(&'a self, member: RebalanceMember<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
+        Self::disconnect(self, member, id).boxed()
     }
 }

@@ -253,7 +253,11 @@ async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
 fn explanation_of(acted: &Acted) -> Option<String> {
     let decided = acted.decided()?;
     let decision = decided.free.as_deref().unwrap_or(&decided.decision);
-    Some(explain::why(decision, decision.desired)).filter(|why| !why.is_empty())
+    match decision.change() {
+        Some(_) => Some(explain::why(decision, decision.desired)),
+        // A limit that holds the count does not explain the write of an operation that has already begun.
+        None => explain::reason(decision),
+    }
 }
 
 /// Converts the result of an evaluation to an `Intent`. Nothing else of the evaluation affects membership operations.

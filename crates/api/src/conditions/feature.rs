@@ -146,7 +146,7 @@ reasons! {
         "The query failed, or its data is stale or incomplete. The cap causes no scale-down. Without a new result, it ends after five minutes.",
         "Run the query. It must return one number.";
     WAITING_FOR_SCALE_UP = "WaitingForScaleUp", AbleToRebalance, True,
-        "The operator moves clients once a scale-up has ended, if the load still needs the new members.", "";
+        "The operator moves clients once a scale-up has ended, if the load still needs a new member.", "";
     REBALANCING = "Rebalancing", AbleToRebalance, True,
         "The operator is disconnecting clients of the fullest member, or waiting for them to reconnect.", "";
     CLIENTS_BALANCED = "ClientsBalanced", AbleToRebalance, True,

@@ -207,7 +207,7 @@ impl Joining<'_> {
         if world.is_in_order() {
             return check_again(operation.at(Work::Join(Join::Settling), now));
         }
-        if self.is_unwanted() && !self.is_starting() && self.never_joined().is_yes() {
+        if self.may_withdraw() && self.never_joined().is_yes() {
             return check_again(operation.at(Work::Join(Join::Withdrawing), now));
         }
         if let Some(step) = self.undo_exclusion() {
@@ -235,10 +235,11 @@ impl Joining<'_> {
         } = self;
         let Operation { from, to, .. } = *operation;
         if world.target.replicas == to {
-            let may_withdraw = self.is_unwanted() && !self.is_starting();
             return match self.never_joined() {
-                Fact::Yes if may_withdraw => act(operation.with_attempt(now), Effect::Lower { from: to, to: from }),
-                Fact::Unknown if may_withdraw => wait(operation, Wait::LeaverUnknown),
+                Fact::Yes if self.may_withdraw() => {
+                    act(operation.with_attempt(now), Effect::Lower { from: to, to: from })
+                }
+                Fact::Unknown if self.may_withdraw() => wait(operation, Wait::LeaverUnknown),
                 _ => check_again(operation.at(Work::Join(Join::Patched), now)),
             };
         }
@@ -251,9 +252,10 @@ impl Joining<'_> {
         end(operation, Ended::Withdrawn)
     }
 
-    fn is_unwanted(self) -> bool {
+    fn may_withdraw(self) -> bool {
         let wish = &self.world.wish;
-        wish.stop.is_some() || self.operation.is_to_abort(wish) || self.operation.looks.is_reversed()
+        let is_unwanted = wish.stop.is_some() || self.operation.is_to_abort(wish) || self.operation.looks.is_reversed();
+        is_unwanted && !self.is_starting()
     }
 
     fn never_joined(self) -> Fact {

@@ -1,6 +1,6 @@
 //! Tests the VerneMQ profile's rebalance requests (M23).
 
-use autoscaler_member_client::{Compiled, Members, RebalanceRequest, built_in};
+use autoscaler_member_client::{Compiled, Members, RebalanceMember, built_in};
 use serde_json::{Value, json};
 
 use crate::cluster::TestCluster;
@@ -18,8 +18,8 @@ async fn broker() -> TestCluster {
     fixture
 }
 
-fn to(fixture: &TestCluster) -> RebalanceRequest<'_> {
-    RebalanceRequest {
+fn to(fixture: &TestCluster) -> RebalanceMember<'_> {
+    RebalanceMember {
         profile: &fixture.profile,
         cluster: &fixture.cluster,
         pod: &fixture.cluster.pods[0],

@@ -74,8 +74,8 @@ pub(crate) struct MembershipState {
     report: Option<Box<MembershipReport>>,
     /// Whether this leader has set the finalizer. The snapshot has that information too, but may be out of date.
     has_finalizer: bool,
-    /// The time when the operator last had all RBAC permissions for a leave.
-    permitted_at: Option<BootTime>,
+    /// The time of the last check of the RBAC permissions in which no request was forbidden.
+    permissions_checked_at: Option<BootTime>,
     /// The time when the leader found that the status was lost (M13).
     status_lost_at: Option<BootTime>,
 }
@@ -115,7 +115,7 @@ struct Execution {
     takeover: Takeover,
     first_start: FirstStart,
     /// The explanation of the decision that began the operation. A new leader does not have it.
-    cause: Option<Box<str>>,
+    explanation: Option<Box<str>>,
 }
 
 /// The state of a new leader that has inherited an operation, while it waits for the previous leader's request (M15).
@@ -183,7 +183,7 @@ impl MembershipState {
             last_check: None,
             report: None,
             has_finalizer: false,
-            permitted_at: None,
+            permissions_checked_at: None,
             status_lost_at: None,
         }
     }
@@ -358,9 +358,9 @@ impl MembershipState {
         pods.leftovers != Leftovers::None
     }
 
-    /// Records that the operator has all RBAC permissions for a leave.
-    pub(crate) fn record_permitted(&mut self, at: BootTime) {
-        self.permitted_at = Some(at);
+    /// Records a check of the RBAC permissions in which no request was forbidden.
+    pub(crate) fn record_permission_check(&mut self, at: BootTime) {
+        self.permissions_checked_at = Some(at);
     }
 
     /// Records that a membership check could not run, so that another one is due at once.
@@ -399,7 +399,7 @@ impl MembershipState {
     /// Starts an operation, which keeps `profile` until it ends (M9).
     pub(crate) fn begin_operation(&mut self, operation: Operation, profile: Arc<CheckedProfile>) {
         self.past.record_begin(&operation);
-        self.execution.cause.clone_from(&self.evaluation.explanation);
+        self.execution.explanation.clone_from(&self.evaluation.explanation);
         self.set_profile(profile);
         self.update_operation(operation);
     }
@@ -425,7 +425,7 @@ impl MembershipState {
         self.current = CurrentOperation::Operation(Box::new(operation));
     }
 
-    /// Records how far the pod of the operation's member has come. Returns the time from which it has `stallSeconds`
+    /// Records the start time of the examined member's pod. Returns the time from which it has `stallSeconds`
     /// to join (M8).
     pub(crate) fn record_pod_start(&mut self, uid: &str, found: PodStart, now: Timestamp) -> Timestamp {
         self.execution.first_start.record(uid, found, now)
@@ -560,21 +560,22 @@ impl MembershipState {
     }
 
     /// Explains a scale write of `operation`: the decision that led to it, and what the member does.
-    pub(crate) fn why(&self, operation: &Operation) -> String {
-        let cause = match &self.execution.cause {
-            Some(cause) if operation.work != Work::Join(Join::Withdrawing) => Some(cause),
+    pub(crate) fn explain_scale_write(&self, operation: &Operation) -> String {
+        // A withdrawal follows the latest decision, not the one that began the join.
+        let explanation = match &self.execution.explanation {
+            Some(explanation) if operation.work != Work::Join(Join::Withdrawing) => Some(explanation),
             Some(_) | None => self.evaluation.explanation.as_ref(),
         };
         let doing = explain::operation(operation);
-        match cause {
-            Some(cause) => format!("{cause}; {doing}"),
+        match explanation {
+            Some(explanation) => format!("{explanation}; {doing}"),
             None => doing,
         }
     }
 
     /// Returns whether the RBAC permissions for a leave must be checked again (M14b).
     pub(crate) fn is_permission_check_due(&self, now: BootTime) -> bool {
-        self.permitted_at
+        self.permissions_checked_at
             .is_none_or(|at| now.since(at) >= STEADY_STATE_INTERVAL)
     }
 

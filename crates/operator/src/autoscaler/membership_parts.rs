@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::membership::MembershipState;
 use super::memory::Memory;
-use super::rebalance::Rebalance;
+use super::rebalance::RebalanceState;
 use super::scale_attempt::ScaleAttempt;
 use super::spec::CompiledSpec;
 use super::status::{StatusWrite, StoredStatus};
@@ -18,7 +18,7 @@ pub(crate) struct MembershipParts<'a> {
     pub spec: &'a Result<CompiledSpec, SpecError>,
     pub memory: &'a Memory,
     pub membership: &'a mut MembershipState,
-    pub rebalance: &'a mut Rebalance,
+    pub rebalance: &'a mut RebalanceState,
     pub status: &'a mut StoredStatus,
     pub outcome: CheckOutcome,
     /// The time at which the check began. The state machine uses it as the current time.

@@ -10,7 +10,7 @@ use self::run::Run;
 
 /// An autoscaler's progress in moving clients to new members.
 #[derive(Debug, Default)]
-pub(crate) enum Rebalance {
+pub(crate) enum RebalanceState {
     /// The spec does not ask for it, or no membership check has seen the spec yet.
     #[default]
     Off,
@@ -27,7 +27,7 @@ pub(crate) enum Rebalance {
     Stopped(String),
 }
 
-impl Rebalance {
+impl RebalanceState {
     /// Restores the last outcome. A new leader does not continue a rebalance, because it does not know how much of the
     /// budget is left.
     pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Self {
@@ -73,7 +73,7 @@ impl Rebalance {
             ),
             Self::Waiting | Self::Pending(_) => (
                 feature::WAITING_FOR_SCALE_UP,
-                "the operator moves clients after a scale-up, if the load still needs the new members",
+                "the operator moves clients after a scale-up, if the load still needs a new member",
             ),
             Self::Running(_) => (
                 feature::REBALANCING,

@@ -323,7 +323,7 @@ fn report_scale_write(
     let replied = check.profile.compiled.advance(operation, &event, None, now);
     let is_rejected = matches!(written, ScaleWrite::Refused(_));
     let is_rejected_again = parts.membership.record_scale_write(replied.operation, is_rejected);
-    let why = parts.membership.why(operation);
+    let why = parts.membership.explain_scale_write(operation);
     let line = format!("{}: {from} -> {to}: {why}", whole_seconds(now));
     match written {
         ScaleWrite::Written(stored) if stored != from => {

@@ -27,7 +27,7 @@ pub(super) async fn verify(
             report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
         }
         // Another failure says nothing about permissions, and can wait for the next periodic check.
-        Ok(()) | Err(ApiError::Call(_)) => parts.membership.record_permitted(check.at),
+        Ok(()) | Err(ApiError::Call(_)) => parts.membership.record_permission_check(check.at),
     }
 }
 

@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
-use autoscaler_member_client::RebalanceRequest;
+use autoscaler_member_client::RebalanceMember;
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::member_check::MemberCheck;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership_parts::MembershipParts;
-use crate::autoscaler::rebalance::Rebalance;
-use crate::autoscaler::rebalance::run::{Next, PATIENCE, Run};
+use crate::autoscaler::rebalance::RebalanceState;
+use crate::autoscaler::rebalance::run::{MAX_WAIT, Next, Run};
 use crate::context::Context;
 
 const ROUND: Duration = Duration::from_secs(1);
@@ -26,9 +26,9 @@ fn clients_per_second(parts: &MembershipParts<'_>) -> Option<u64> {
 /// Returns whether a membership check is needed although the cluster is in steady state.
 pub(super) fn needs_check(parts: &MembershipParts<'_>) -> bool {
     match parts.rebalance {
-        Rebalance::Off => clients_per_second(parts).is_some(),
-        Rebalance::Unsupported | Rebalance::Pending(_) | Rebalance::Running(_) => true,
-        Rebalance::Waiting | Rebalance::Balanced(_) | Rebalance::Stopped(_) => false,
+        RebalanceState::Off => clients_per_second(parts).is_some(),
+        RebalanceState::Unsupported | RebalanceState::Pending(_) | RebalanceState::Running(_) => true,
+        RebalanceState::Waiting | RebalanceState::Balanced(_) | RebalanceState::Stopped(_) => false,
     }
 }
 
@@ -37,7 +37,7 @@ pub(super) fn needs_check(parts: &MembershipParts<'_>) -> bool {
 pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, check: &MemberCheck, intent: &Intent) {
     let Some(rate) = clients_per_second(parts) else { return };
     if !check.profile.compiled.can_rebalance() {
-        *parts.rebalance = Rebalance::Unsupported;
+        *parts.rebalance = RebalanceState::Unsupported;
         return;
     }
     let world = &check.world;
@@ -45,49 +45,54 @@ pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, 
     let may_act = is_steady && !parts.membership.is_busy() && intent.may_begin() && intent.is_current(parts.snapshot);
     let now = context.clock.boot();
     match parts.rebalance {
-        Rebalance::Off | Rebalance::Unsupported => *parts.rebalance = Rebalance::Waiting,
-        Rebalance::Pending(from) if world.target.replicas <= *from => *parts.rebalance = Rebalance::Waiting,
+        RebalanceState::Off | RebalanceState::Unsupported => *parts.rebalance = RebalanceState::Waiting,
+        RebalanceState::Pending(from) if world.target.replicas <= *from => *parts.rebalance = RebalanceState::Waiting,
         // After a short pulse of load, the new members will leave again, and must not be given clients.
-        Rebalance::Pending(from) if may_act && intent.needs_more_than(*from) => {
-            *parts.rebalance = Rebalance::Running(Box::new(Run::new(now)));
+        RebalanceState::Pending(from) if may_act && intent.needs_more_than(*from) => {
+            *parts.rebalance = RebalanceState::Running(Box::new(Run::new(now)));
         }
-        Rebalance::Running(run) if may_act && now >= run.next_round => match round(context, check, run, rate).await {
-            Ok(Next::Disconnect { .. } | Next::Wait) => {}
-            Ok(Next::Balanced) => {
-                *parts.rebalance = Rebalance::Balanced(format!("the clients are balanced {}", run.describe()))
+        RebalanceState::Running(run) if may_act && now >= run.next_round => {
+            match round(context, check, run, rate).await {
+                Ok(Next::Disconnect { .. } | Next::Wait) => {}
+                Ok(Next::Balanced) => {
+                    *parts.rebalance = RebalanceState::Balanced(format!("the clients are balanced {}", run.describe()));
+                }
+                Ok(Next::Stop(why)) => parts.rebalance.stop(why),
+                Err(error) => run.error = Some(error),
             }
-            Ok(Next::Stop(why)) => parts.rebalance.stop(why),
-            Err(error) => run.error = Some(error),
-        },
-        Rebalance::Waiting
-        | Rebalance::Pending(_)
-        | Rebalance::Running(_)
-        | Rebalance::Balanced(_)
-        | Rebalance::Stopped(_) => {}
+        }
+        RebalanceState::Waiting
+        | RebalanceState::Pending(_)
+        | RebalanceState::Running(_)
+        | RebalanceState::Balanced(_)
+        | RebalanceState::Stopped(_) => {}
     }
 }
 
 /// Ends a rebalance that cannot go on, or schedules its next round. Runs even if the membership check has failed.
 pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
     if clients_per_second(parts).is_none() {
-        *parts.rebalance = Rebalance::Off;
+        *parts.rebalance = RebalanceState::Off;
         return;
     }
     if parts.membership.is_busy() {
-        if !matches!(parts.rebalance, Rebalance::Unsupported | Rebalance::Pending(_)) {
-            *parts.rebalance = Rebalance::Waiting;
+        if !matches!(
+            parts.rebalance,
+            RebalanceState::Unsupported | RebalanceState::Pending(_)
+        ) {
+            *parts.rebalance = RebalanceState::Waiting;
         }
         return;
     }
-    let Rebalance::Running(run) = parts.rebalance else {
+    let RebalanceState::Running(run) = parts.rebalance else {
         return;
     };
     let now = context.clock.boot();
     if parts.membership.intent().is_some_and(Intent::is_stopped) {
         parts
             .rebalance
-            .stop("the autoscaler is not in Active mode, or another writer sets the replicas");
-    } else if now.since(run.succeeded_at) >= PATIENCE {
+            .stop("the autoscaler is paused or in a dry run, or another writer sets the replicas");
+    } else if now.since(run.succeeded_at) >= MAX_WAIT {
         let why = match (parts.membership.report(), run.error.take()) {
             (Some(report), _) if report.healthy.0 != Status::True => report.healthy.2.clone(),
             (_, Some(error)) => error,
@@ -107,7 +112,7 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
 /// Counts the connections, and disconnects at most `rate` clients of the fullest member.
 async fn round(context: &Context, check: &MemberCheck, run: &mut Run, rate: u64) -> Result<Next, String> {
     let cluster = &check.live.cluster;
-    let to = |member: usize| RebalanceRequest {
+    let to = |member: usize| RebalanceMember {
         profile: &check.profile.compiled,
         cluster,
         pod: &cluster.pods[member],

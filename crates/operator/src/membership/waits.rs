@@ -23,6 +23,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
     let is_member = world.listed_by_survivors(member.ordinal, name) != Listed::ByNone;
     let mut reason = reason_of(wait);
     let general = explain::wait(operation, wait);
+    let remaining = operation.progress.map(|progress| progress.value);
     let sentence = match wait {
         Wait::NodeLost if check.missing_permission.is_some() => {
             reason = None;
@@ -40,23 +41,20 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
         Wait::StaleClaim if world.subject.has_stale_claim == Fact::Unknown => {
             format!("waiting until Kubernetes has deleted the volume claim of the previous pod of {name}")
         }
-        Wait::Joined if check.pod_start.is_some() && operation.looks.turned > 0 => {
-            let why = "the load no longer needs it, but a starting pod must join before it can be removed safely";
-            [
-                vec![general, why.to_owned()],
-                not_joined(operation, check),
-                check.trouble.clone(),
-            ]
-            .concat()
-            .join("; ")
+        Wait::Joined | Wait::JoinStalled => {
+            let mut parts = vec![general];
+            let load_has_fallen = operation.looks.turned > 0;
+            if load_has_fallen && check.pod_start.is_some() && *wait == Wait::Joined {
+                let why = "the load no longer needs it, but a starting pod must join before it can be removed safely";
+                parts.push(why.to_owned());
+            }
+            parts.extend(not_joined(operation, check));
+            parts.extend(check.trouble.clone());
+            parts.join("; ")
         }
-        Wait::Joined | Wait::JoinStalled => [vec![general], not_joined(operation, check), check.trouble.clone()]
-            .concat()
-            .join("; "),
         // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
         Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
-        Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, operation.progress.map(|it| it.value))
-        {
+        Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, remaining) {
             (Work::Leave(_), Some(left @ 1..)) => format!("{general}; progress: {left} items remain on the member"),
             _ => general,
         },

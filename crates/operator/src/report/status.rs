@@ -10,7 +10,7 @@ use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{
-    BEFORE_MEMBERS, MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS,
+    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR,
 };
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
@@ -100,14 +100,14 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
 
 /// Appends to the summary what the members are doing. Replaces the text that an earlier call appended.
 fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
-    let decision = summary.split(BEFORE_MEMBERS).next().unwrap_or_default();
+    let decision = summary.split(MEMBERS_SEPARATOR).next().unwrap_or_default();
     let Some(members) = members(status) else {
         return decision.to_owned();
     };
     // Both texts may begin with words such as "scaling down from 3 to 2: ".
     let heading = decision.split_inclusive(": ").next().unwrap_or_default();
     let members = members.strip_prefix(heading).unwrap_or(members);
-    clip(format!("{decision}{BEFORE_MEMBERS}{members}"), MAX_SUMMARY)
+    clip(format!("{decision}{MEMBERS_SEPARATOR}{members}"), MAX_SUMMARY)
 }
 
 /// Describes the operation in progress or, without one, why a desired change has not begun.

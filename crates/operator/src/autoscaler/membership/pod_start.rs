@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 
-/// How far a pod that has a node has come. An earlier container start sorts first.
+/// The start time of a scheduled pod. `Started` must be the first variant, because [`FirstStart`] keeps the minimum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PodStart {
     /// A container, which may be an init container, started at this time.
@@ -22,8 +22,8 @@ impl PodStart {
         let status = pod.status.clone().unwrap_or_default();
         let containers = [status.init_container_statuses, status.container_statuses];
         let containers = containers.into_iter().flatten().flatten();
-        let states = containers.flat_map(|container| [container.state, container.last_state]);
-        if let Some(at) = states.flatten().filter_map(started_at).min() {
+        let runs = containers.flat_map(|container| [container.state, container.last_state]);
+        if let Some(at) = runs.flatten().filter_map(started_at).min() {
             return Some(Self::Started(at));
         }
         let mut conditions = status.conditions.into_iter().flatten();

@@ -1,4 +1,4 @@
-//! Decides each round of a rebalance from the members' connection counts (M23). This module does no I/O.
+//! The state of one rebalance, and the decision of each round (M23). This module does no I/O.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,9 +8,9 @@ use autoscaler_member_client::ClientId;
 use crate::clock::BootTime;
 
 /// How long a rebalance waits for clients to reconnect, or for the members to respond.
-pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
+pub(crate) const MAX_WAIT: Duration = Duration::from_mins(1);
 /// The number of disconnects after which [`MIN_MOVED`] clients must have reached the emptier members.
-const TRIAL: u64 = 100;
+const MAX_DISCONNECTS_WITHOUT_PROGRESS: u64 = 100;
 const MIN_MOVED: u64 = 5;
 
 /// One rebalance. Members are identified by their position in the list of pods.
@@ -74,21 +74,27 @@ impl Run {
             self.checkpoint = counts.to_vec();
         }
         self.last = counts.to_vec();
-        let fullest = counts.iter().copied().enumerate().max_by_key(|(_, count)| *count);
-        let (Some((member, most)), true) = (fullest, counts.len() == self.first.len()) else {
+        if counts.len() != self.first.len() {
             return Next::Stop("another writer changed the replica count");
-        };
+        }
         if moved(&self.checkpoint, counts) >= MIN_MOVED {
             self.checkpoint = counts.to_vec();
             self.disconnects_at_checkpoint = self.disconnects;
         }
 
         let total: u64 = counts.iter().sum();
-        let is_waiting = now.since(self.disconnected_at) < PATIENCE;
+        let is_waiting = now.since(self.disconnected_at) < MAX_WAIT;
+        let at_start: u64 = self.first.iter().sum();
+        let missing = at_start.saturating_sub(total).min(self.disconnects);
+        if !is_waiting && missing > self.disconnects.div_ceil(4) {
+            return Next::Stop("many clients have not come back; check that clients reconnect within a minute");
+        }
         self.expected = if is_waiting { self.expected.max(total) } else { total };
         let members = counts.len() as u64;
-        // 20% above the mean. With few clients, that would leave no room for chance.
+        // Allow 20% above the mean, and at least one connection, because a few clients cannot be spread evenly.
         let limit = (self.expected * 6 / (members * 5)).max(self.expected / members + 1);
+        let fullest = counts.iter().copied().enumerate().max_by_key(|(_, count)| *count);
+        let (member, most) = fullest.unwrap_or_default();
         if most <= limit {
             return if total < self.expected {
                 Next::Wait
@@ -97,8 +103,8 @@ impl Run {
             };
         }
 
-        let budget = self.first.iter().sum::<u64>() * 3 / 2;
-        let allowed = budget.min(self.disconnects_at_checkpoint + TRIAL);
+        let budget = at_start * 3 / 2;
+        let allowed = budget.min(self.disconnects_at_checkpoint + MAX_DISCONNECTS_WITHOUT_PROGRESS);
         if self.disconnects < allowed {
             let clients = (most - limit).min(allowed - self.disconnects);
             Next::Disconnect { member, clients }
@@ -106,11 +112,12 @@ impl Run {
             Next::Wait
         } else if allowed == budget && moved(&self.first, counts) > 0 {
             Next::Stop(
-                "it has used its budget of 1.5 disconnects for each connection; check that the load balancer spreads new connections evenly",
+                "it has used its budget of 1.5 disconnects for each connection; check that the load balancer \
+                 spreads new connections evenly",
             )
         } else {
             Next::Stop(
-                "the disconnected clients do not reach the other members; turn off session affinity, and check that clients reconnect within a minute",
+                "the disconnected clients do not reach the other members; turn off the load balancer's session affinity",
             )
         }
     }
@@ -143,12 +150,12 @@ fn moved(before: &[u64], after: &[u64]) -> u64 {
     let total: u64 = before.iter().sum();
     let share = after.iter().sum::<u64>().saturating_sub(total).div_ceil(members);
     let mut expected = 0;
-    let mut found = 0;
+    let mut found: u64 = 0;
     for (before, after) in before.iter().zip(after) {
         if before * members < total {
             expected += before + share;
             found += after;
         }
     }
-    u64::saturating_sub(found, expected)
+    found.saturating_sub(expected)
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
 use autoscaler_member_client::{
     ActRequest, Acted, CheckRequest, ClientId, Cluster, Compiled, Found, MemberFacts, Members, PromQlSource,
-    RebalanceRequest,
+    RebalanceMember,
 };
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
@@ -234,15 +234,15 @@ impl Brokers {
 }
 
 impl MemberClient for Brokers {
-    fn connections<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<u32, String>> {
-        ready(Ok(self.clients.lock().unwrap().count(request.pod.ordinal))).boxed()
+    fn connections<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<u32, String>> {
+        ready(Ok(self.clients.lock().unwrap().count(member.pod.ordinal))).boxed()
     }
 
-    fn clients<'a>(&'a self, request: RebalanceRequest<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
-        ready(self.clients.lock().unwrap().list(request.pod.ordinal)).boxed()
+    fn clients<'a>(&'a self, member: RebalanceMember<'a>) -> BoxFuture<'a, Result<Vec<ClientId>, String>> {
+        ready(self.clients.lock().unwrap().list(member.pod.ordinal)).boxed()
     }
 
-    fn disconnect<'a>(&'a self, _: RebalanceRequest<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
+    fn disconnect<'a>(&'a self, _: RebalanceMember<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
         self.clients.lock().unwrap().disconnect(id, &self.members());
         ready(Ok(())).boxed()
     }

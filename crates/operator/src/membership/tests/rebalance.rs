@@ -126,6 +126,20 @@ async fn m23_newly_arriving_clients_do_not_count_as_moved(
     assert!(cluster.disconnects() <= most, "{}", cluster.disconnects());
 }
 
+#[rstest]
+#[case::a_few(1, "ClientsBalanced")]
+#[case::many(9, "RebalanceStopped")]
+#[tokio::test(start_paused = true)]
+async fn m23_rebalance_does_not_succeed_by_losing_clients(#[case] rounds: u32, #[case] reason: &str) {
+    let mut cluster = TestCluster::rebalancing().await;
+    cluster.clients().reconnect_after = Duration::from_hours(9);
+    for _ in 0..rounds {
+        cluster.turn(3).await;
+    }
+    cluster.clients().reconnect_after = Duration::ZERO;
+    cluster.until_reason(3, reason).await;
+}
+
 fn roll_out(cluster: &mut TestCluster) {
     let mut target = cluster.server.found(&stateful_set("web")).unwrap();
     target["metadata"]["generation"] = json!(2);
