@@ -13,11 +13,11 @@ spec:
   - name: publish-rate
     prometheus:
       # The messages that all brokers together receive in a second, with MQTT 3.1.1 and MQTT 5. The range holds four
-      # scrapes of 30 seconds. Before VerneMQ 2.0, the metric is called mqtt_publish_received.
-      query: sum(rate(vernemq_mqtt_publish_received{namespace="default"}[2m]))
+      # scrapes of up to a minute. Before VerneMQ 2.0, the metric is called mqtt_publish_received.
+      query: sum(rate(vernemq_mqtt_publish_received{namespace="default"}[4m]))
     target:
       # Messages a second for each broker. This value suits load.yaml: replace it with what one of your brokers can take.
-      averageValue: 3
+      averageValue: 4
   cooldown:
     scaleUpSeconds: 30
     scaleDownSeconds: 300

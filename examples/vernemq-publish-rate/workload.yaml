@@ -126,7 +126,7 @@ spec:
         fsGroup: 10000
       containers:
       - name: vernemq
-        image: vernemq/vernemq:2.1.1-alpine
+        image: vernemq/vernemq:2.2.0-alpine
         env:
         - name: MY_POD_NAME
           valueFrom:

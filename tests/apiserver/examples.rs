@@ -121,7 +121,7 @@ fn examples_have_their_documented_bounds_and_target_values() {
         });
         numbers.collect()
     };
-    let vernemq = json!(["vernemq", 1, 10, [{"averageValue": 3}]]);
+    let vernemq = json!(["vernemq", 1, 10, [{"averageValue": 4}]]);
     assert_eq!(numbers("vernemq-publish-rate"), [vernemq]);
     let metrics_app = json!(["metrics-app", 2, 5, [{"averageValue": 20}]]);
     let nginx = json!(["nginx", 2, 5, [{"value": 20}]]);

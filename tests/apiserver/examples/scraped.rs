@@ -97,7 +97,10 @@ pub(super) async fn assert_result(
 
 /// Waits until the query returns `expected`, with its ranges shortened for a Prometheus that has just started.
 pub(super) async fn wait_short_range_result(prometheus: &Prometheus, query: &str, expected: f64) {
-    let query = query.replace("[1m]", "[5s]").replace("[2m]", "[5s]");
+    let query = query
+        .replace("[1m]", "[5s]")
+        .replace("[2m]", "[5s]")
+        .replace("[4m]", "[5s]");
     prometheus.wait_for(&query, |value| is_close(value, expected)).await;
 }
 

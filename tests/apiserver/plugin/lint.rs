@@ -151,19 +151,9 @@ async fn examples_pass_lint() {
             assert_eq!(code, 0, "{output}{errors}");
         }
     }
-    // VerneMQ's chart has a longer scrape interval.
+    // VerneMQ's chart brings its own scrape interval, so this example must pass with the default of lint.
     let file = repository().join("examples/vernemq-publish-rate/autoscaler.yaml");
-    let (code, output, errors) = mas(
-        &[
-            "lint",
-            "--strict",
-            "--scrape-interval=30s",
-            "-f",
-            file.to_str().unwrap(),
-        ],
-        &[],
-    )
-    .await;
+    let (code, output, errors) = mas(&["lint", "--strict", "-f", file.to_str().unwrap()], &[]).await;
     assert_eq!(code, 0, "{output}{errors}");
 }
 

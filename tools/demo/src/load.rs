@@ -14,8 +14,8 @@ use kube::api::{Api, ListParams, ResourceExt};
 
 use crate::cluster::{Cluster, retry};
 
-/// The rate of the script in `load.yaml`: 50 clients, each with one message every five seconds.
-const MESSAGES_PER_PUBLISHER: f64 = 10.0;
+/// The rate of the script in `load.yaml`: 70 clients, each with one message every five seconds.
+const MESSAGES_PER_PUBLISHER: f64 = 14.0;
 
 /// The delay before a newly Ready broker gets its share of messages, because MQTT clients keep their connections.
 const SETTLING: Duration = Duration::from_secs(5);

@@ -15,7 +15,7 @@ use crate::workload::Workload;
 pub(crate) const BROKERS: Workload = Workload {
     name: "vernemq",
     kind: "StatefulSet",
-    replica_range: (1, 4), // 10 messages a second, 3 of them for each broker
+    replica_range: (1, 4), // 14 messages a second, 4 of them for each broker
 };
 const APP: Workload = Workload {
     name: "metrics-app",
@@ -37,7 +37,7 @@ decided, and REPLICAS what the workload has (# is Ready, . is starting or stoppi
 pub(crate) fn introduce() {
     let title = "MetricAutoscaler demo: workloads scale up and down on Prometheus metrics";
     let text = "
-  part 1  vernemq      StatefulSet  one replica per 3 MQTT messages per second          examples/vernemq-publish-rate
+  part 1  vernemq      StatefulSet  one replica per 4 MQTT messages per second          examples/vernemq-publish-rate
           metrics-app  Deployment   scales up when a gauge exceeds 20, down when below  examples/fake-load
   part 2  etcd         StatefulSet  members leave the cluster before their pods stop    examples/etcd
 
@@ -165,7 +165,7 @@ async fn follow(cluster: &Cluster) -> Result<String> {
         if brokers.len() == 1 {
             note("apply -f examples/fake-load/load.yaml  # the gauge oscillates between 5 and 35");
             cluster.apply("fake-load/load.yaml").await?;
-            note("apply -f examples/vernemq-publish-rate/load.yaml  # 10 messages a second");
+            note("apply -f examples/vernemq-publish-rate/load.yaml  # 14 messages a second");
             cluster.apply("vernemq-publish-rate/load.yaml").await?;
         }
         peaked = peaked.or(brokers
@@ -187,7 +187,7 @@ pub(crate) fn print_exploration_hints(cluster: &Cluster) -> Result<()> {
         "  export KUBECONFIG={}
   alias kubectl={}
   kubectl get mas --watch
-  kubectl scale deployment mqtt-publisher --replicas=2    # 20 messages a second: 7 brokers; 3 publishers: 10; 0: no load
+  kubectl scale deployment mqtt-publisher --replicas=2    # 28 messages a second: 7 brokers; 3 publishers: 10; 0: no load
   kubectl edit configmap fake-load                        # middle, amplitude and period of the sine wave
   Prometheus          {}
   operator's metrics  http://{}/metrics

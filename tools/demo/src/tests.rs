@@ -68,8 +68,8 @@ fn examples_match_the_demos_description() {
         lines.split(", ").all(|line| text.contains(line))
     };
     let (brokers, app) = ("vernemq-publish-rate", "fake-load");
-    assert!(has(brokers, "StatefulSet, minReplicas: 1, [2m], Value: 3\n"));
-    assert!(has(brokers, "replicas: 1, seq 25, sleep 5") && !has(brokers, "WindowSeconds"));
+    assert!(has(brokers, "StatefulSet, minReplicas: 1, [4m], Value: 4\n"));
+    assert!(has(brokers, "replicas: 1, seq 70, sleep 5") && !has(brokers, "WindowSeconds"));
     assert!(has(brokers, "scaleUpSeconds: 30\n, scaleDownSeconds: 300\n"));
     assert!(has(app, "Deployment, minReplicas: 2, maxReplicas: 5"));
     assert!(has(app, "averageValue: 20, WindowSeconds: 60"));
