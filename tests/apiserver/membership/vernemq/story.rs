@@ -38,8 +38,10 @@ async fn scale_up_and_down(brokers: &Brokers, devices: &Devices) {
         r#"sum(rate(vernemq_mqtt_publish_received{{namespace="{}"}}[30s]))"#,
         env.namespace
     );
+    // A busy machine slows the publisher, which must not start the scale-down early.
+    let down = json!({"stabilizationWindowSeconds": 30, "selectPolicy": "Disabled"});
     let spec = json!({
-        "maxReplicas": 3, "intervalSeconds": 5, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 30}},
+        "maxReplicas": 3, "intervalSeconds": 5, "behavior": {"scaleDown": down},
         "metrics": [{"name": "publish-rate", "prometheus": {"query": query}, "target": {"averageValue": 15}}],
         "membership": {"profileName": "vernemq"}, "rebalance": {},
     });
@@ -61,6 +63,8 @@ async fn scale_up_and_down(brokers: &Brokers, devices: &Devices) {
     let mut commit = cluster.kubelet.log().hold(Side::Before, is_commit);
     let before_leaves = devices.traffic().sent;
     devices.traffic().per_second = 10;
+    let allow = json!({"spec": {"behavior": {"scaleDown": {"selectPolicy": "Max"}}}});
+    env.edit("broker", allow).await;
     commit.reached(TIMEOUT).await.unwrap();
     let reconnects = devices.traffic().reconnects;
     commit.release();
