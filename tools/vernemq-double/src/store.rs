@@ -14,6 +14,9 @@ use serde::{Deserialize, Serialize};
 use crate::state::{Metadata, Queue};
 use crate::versioned::Members;
 
+/// Stands for a slash of a client ID in a file name.
+const SLASH: &str = "%2F";
+
 /// A data directory.
 #[derive(Debug)]
 pub(crate) struct Store {
@@ -62,7 +65,7 @@ impl Store {
             // A name that starts with a dot is an incomplete write.
             let client = path.file_name().map(|name| name.to_string_lossy().into_owned());
             if let Some(client) = client.filter(|client| !client.starts_with('.')) {
-                queues.extend(read(&path)?.map(|queue| (client, queue)));
+                queues.extend(read(&path)?.map(|queue| (client.replace(SLASH, "/"), queue)));
             }
         }
         Ok(queues)
@@ -70,6 +73,7 @@ impl Store {
 
     /// Persists a client's queue. Deletes its file if the queue is gone or the session is clean.
     pub(crate) fn save_queue(&self, client: &str, queue: Option<&Queue>) -> io::Result<()> {
+        let client = client.replace('/', SLASH);
         match queue {
             Some(queue) if !queue.is_clean => self.write(&format!("queues/{client}"), queue),
             Some(_) | None => fs::remove_file(self.directory.join("queues").join(client)).or_else(absent_is_fine),
