@@ -25,7 +25,7 @@ pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
     );
     for (name, setting) in [
         ("metrics-app", "spec.maxReplicas=4"),
-        ("vernemq", "spec.metrics[0].target.averageValue=100m"),
+        ("vernemq", "spec.metrics[0].target.averageValue=7"),
     ] {
         let mut words = vec![
             "replay",
