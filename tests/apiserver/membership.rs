@@ -166,7 +166,9 @@ async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_tha
     cluster.wait_describe("cannot patch metricautoscalers").await;
 
     cluster.env.set_load(200.0).await;
-    cluster.wait_summary(&[&cluster.member_name(2)]).await;
+    cluster
+        .wait_summary(&[&cluster.member_name(2), "cannot patch metricautoscalers"])
+        .await;
     cluster.grant_permissions().await;
     cluster.wait_members(2).await;
     cluster.wait_steady().await;

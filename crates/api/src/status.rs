@@ -20,6 +20,11 @@ use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, 
 pub const MAX_SUMMARY: usize = 1024;
 /// The text in `summary` that separates the decision from what the members of the cluster are doing.
 pub const MEMBERS_SEPARATOR: &str = "; members: ";
+
+/// Returns the part of `status.summary` that explains the decision.
+pub fn without_members(summary: &str) -> &str {
+    summary.split(MEMBERS_SEPARATOR).next().unwrap_or_default()
+}
 /// The maximum length of `targets` in characters.
 pub const MAX_TARGETS: usize = 512;
 /// The maximum number of lines in `decisions`.

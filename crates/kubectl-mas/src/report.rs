@@ -3,7 +3,7 @@
 
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
-use autoscaler_api::status::MEMBERS_SEPARATOR;
+use autoscaler_api::status::{MEMBERS_SEPARATOR, without_members};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -133,7 +133,7 @@ impl Report {
             .iter()
             .map(|problem| format!("{}: {}", problem.reason, problem.message));
         let repeats = |summary: &str, message: &str| {
-            message.split(MEMBERS_SEPARATOR).next() == Some(summary) || self.is_blocked && summary.ends_with(message)
+            without_members(message) == summary || self.is_blocked && summary.ends_with(message)
         };
         let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
         let mut parts = self

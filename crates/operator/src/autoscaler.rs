@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_api::status::without_members;
 use autoscaler_api::{MetricAutoscalerStatus, SpecError};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
@@ -114,7 +115,7 @@ impl Autoscaler {
         }
         // A leader releases the Lease only after all its writes have ended.
         if continuity == Continuity::Broken {
-            memory.unconfirmed = unfinished(&membership, now);
+            memory.unconfirmed = unfinished(&membership, status, now);
         }
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
@@ -305,10 +306,15 @@ fn annotation_warning(snapshot: &Snapshot, now: Timestamp) -> Option<(EventNote,
 
 /// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was
 /// never recorded.
-fn unfinished(membership: &MembershipState, now: Timestamp) -> Option<ScaleAttempt> {
+fn unfinished(membership: &MembershipState, status: &MetricAutoscalerStatus, now: Timestamp) -> Option<ScaleAttempt> {
     let (from, to) = membership.unfinished_change()?;
     let operation = membership.operation()?;
-    let why = explain::membership::operation(operation);
+    let mut why = explain::membership::operation(operation);
+    // The stored summary has the metric's value after its heading, such as "scaling down from 3 to 2: ".
+    let decision = without_members(status.summary.as_deref().unwrap_or_default());
+    if let Some((_, reason)) = decision.split_once(": ") {
+        why = format!("{reason}; {why}");
+    }
     Some(ScaleAttempt {
         target_uid: operation.target.clone(),
         from,

@@ -9,10 +9,9 @@ use autoscaler_core::Replicas;
 use self::run::Run;
 
 /// An autoscaler's progress in moving clients to new members.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) enum RebalanceState {
     /// The spec does not ask for it, or no membership check has seen the spec yet.
-    #[default]
     Off,
     /// The profile has no rebalance requests.
     Unsupported,

@@ -183,8 +183,8 @@ fn report_failed_check(snapshot: &Snapshot, membership: &mut MembershipState, er
             // The check shows no progress, so the stall and its alert go on.
             report.stable.1 = last.stable.1;
         }
+        report.doing = Some(doing);
         report.add(error);
-        report.doing = Some(format!("{doing}; {error}"));
     }
     report
 }

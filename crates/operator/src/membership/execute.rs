@@ -132,11 +132,9 @@ pub(super) async fn advance(
             obstacle = conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed);
         }
     }
+    report.doing = Some(doing);
     if let Some(why) = obstacle {
-        report.add(&why);
-        report.doing = Some(format!("{doing}; {why}"));
-    } else {
-        report.doing = Some(doing);
+        report.add(why);
     }
     if after.work == Work::Join(Join::Patched) && wait != Some(Wait::JoinStalled) {
         report.healthy = conditions::while_joining(report.healthy, &after);
@@ -350,7 +348,6 @@ fn report_scale_write(
         // disappear at once.
         ScaleWrite::Refused(why) => {
             report.add(&why);
-            report.doing = report.doing.take().map(|doing| format!("{doing}; {why}"));
             report.refused = is_rejected_again.then_some(why);
         }
         ScaleWrite::NotSent => {

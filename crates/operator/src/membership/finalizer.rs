@@ -9,8 +9,7 @@ use kube::api::Patch;
 use serde_json::json;
 
 use super::live_target::ApiError;
-use crate::api_server::guard::CallError;
-use crate::api_server::rbac::MissingBinding;
+use super::member_check::reader;
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{as_field_manager, resources};
 use crate::autoscaler::membership_parts::MembershipParts;
@@ -21,16 +20,6 @@ use crate::context::Context;
 pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, wanted: bool) -> Result<bool, ApiError> {
     let (namespace, name) = (parts.snapshot.namespace.clone(), parts.snapshot.name.clone());
     let api = resources::in_version(&context.client, parts.snapshot.version, Some(&namespace));
-    let is_namespaced = context.settings.namespace.is_some();
-    let to_api_error = |error: CallError| match MissingBinding::from_error(
-        &error,
-        ("patch", "patch metricautoscalers"),
-        &namespace,
-        is_namespaced,
-    ) {
-        Some(permission) => ApiError::Forbidden(permission),
-        None => ApiError::Call(error),
-    };
     let object = context.guard.read("read the autoscaler", api.get(&name)).await?;
     let Some(present) = Snapshot::from_object(&object).filter(|present| present.uid == parts.snapshot.uid) else {
         return Ok(false);
@@ -55,7 +44,9 @@ pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, want
             Ok(patched) => parts.status.resource_version = patched.metadata.resource_version.unwrap_or_default(),
             // The object is gone, because it was being deleted and this was its last finalizer.
             Err(error) if error.is_not_found() && !wanted => {}
-            Err(error) => return Err(to_api_error(error)),
+            Err(error) => {
+                return Err(reader(context, &namespace, &name).to_api_error(error, "patch", "patch metricautoscalers"));
+            }
         }
     }
     parts.membership.record_finalizer(wanted);

@@ -328,7 +328,8 @@ fn member_pod(pod: &v1::Pod, target: &str) -> Option<Pod> {
 }
 
 fn times(pod: &v1::Pod) -> PodTimes {
-    let status = pod.status.clone().unwrap_or_default();
+    let empty = v1::PodStatus::default();
+    let status = pod.status.as_ref().unwrap_or(&empty);
     let mut conditions = status.conditions.iter().flatten();
     let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True");
     let started =

@@ -10,7 +10,7 @@ use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{
-    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR,
+    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR, without_members,
 };
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
@@ -100,7 +100,7 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
 
 /// Appends to the summary what the members are doing. Replaces the text that an earlier call appended.
 fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
-    let decision = summary.split(MEMBERS_SEPARATOR).next().unwrap_or_default();
+    let decision = without_members(summary);
     let Some(members) = members(status) else {
         return decision.to_owned();
     };

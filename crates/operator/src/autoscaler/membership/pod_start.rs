@@ -19,24 +19,26 @@ impl PodStart {
     /// Returns `None` if the pod has no node.
     pub(crate) fn from_pod(pod: &Pod) -> Option<Self> {
         pod.spec.as_ref()?.node_name.as_ref()?;
-        let status = pod.status.clone().unwrap_or_default();
-        let containers = [status.init_container_statuses, status.container_statuses];
+        let Some(status) = &pod.status else {
+            return Some(Self::UNKNOWN);
+        };
+        let containers = [&status.init_container_statuses, &status.container_statuses];
         let containers = containers.into_iter().flatten().flatten();
-        let runs = containers.flat_map(|container| [container.state, container.last_state]);
+        let runs = containers.flat_map(|container| [&container.state, &container.last_state]);
         if let Some(at) = runs.flatten().filter_map(started_at).min() {
             return Some(Self::Started(at));
         }
-        let mut conditions = status.conditions.into_iter().flatten();
+        let mut conditions = status.conditions.iter().flatten();
         let scheduled = conditions.find(|it| it.type_ == "PodScheduled" && it.status == "True");
-        let at = scheduled.and_then(|scheduled| scheduled.last_transition_time);
+        let at = scheduled.and_then(|scheduled| scheduled.last_transition_time.as_ref());
         Some(at.map_or(Self::UNKNOWN, |at| Self::Scheduled(at.0)))
     }
 }
 
-fn started_at(state: ContainerState) -> Option<Timestamp> {
-    let at = match state.running {
-        Some(running) => running.started_at?,
-        None => state.terminated?.started_at?,
+fn started_at(state: &ContainerState) -> Option<Timestamp> {
+    let at = match &state.running {
+        Some(running) => running.started_at.as_ref()?,
+        None => state.terminated.as_ref()?.started_at.as_ref()?,
     };
     // The kubelet reports 1970 for a container that failed to start.
     (at.0 > Timestamp::UNIX_EPOCH).then_some(at.0)

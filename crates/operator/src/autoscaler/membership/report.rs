@@ -52,8 +52,11 @@ impl MembershipReport {
         }
     }
 
-    /// Appends a detail to the message of `MembershipStable`.
+    /// Appends a detail to the message of `MembershipStable`, and to the description of the current step.
     pub(crate) fn add(&mut self, why: impl Display) {
+        if let Some(doing) = &mut self.doing {
+            *doing = format!("{doing}; {why}");
+        }
         self.stable.2 = format!("{}; {why}", self.stable.2);
     }
 }
