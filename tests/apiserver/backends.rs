@@ -42,7 +42,6 @@ const NO_MARKERS: Exception = (
 const HAS_UP: Exception = (&[Scrape, RemoteWrite, VictoriaMetrics, Thanos], "scraped data has `up`");
 const NO_NAN: Exception = (&[VictoriaMetrics], "it leaves NaN out of its results");
 const NO_RULES: Exception = (&[VictoriaMetrics], "it does not evaluate recording rules by itself");
-const NO_UTF8: Exception = (&[VictoriaMetrics], "version 1.79 has no quoted names");
 const NO_WARNINGS: Exception = (&[VictoriaMetrics], "its single-node version sends no warnings");
 const NO_LOW_RATE: Exception = (
     &[VictoriaMetrics],
@@ -74,7 +73,7 @@ macro_rules! situations {
 const SITUATIONS: &[Situation] = situations![
     adapter::pasted_hpa | BEHIND_ADAPTER,
     healthy::failed_pod_stays_a_target_per_pod,
-    healthy::utf8_names_per_pod | NO_UTF8,
+    healthy::utf8_names_per_pod,
     lost::own_pods_are_not_scraped,
     lost::only_the_sidecar_of_a_pod_is_scraped | NO_UP,
     lost::own_pod_is_not_scraped_with_a_value_target,

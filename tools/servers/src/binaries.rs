@@ -61,6 +61,8 @@ pub enum Program {
     PrometheusAdapter,
     /// Thanos Query and its sidecar.
     Thanos,
+    /// The single-node server of VictoriaMetrics.
+    VictoriaMetrics,
     /// The controller of Flagger.
     Flagger,
     /// The controller of Argo Rollouts.
@@ -125,7 +127,7 @@ impl Program {
     ];
 
     /// The Go programs that only `make test-backends` needs.
-    pub const BACKENDS: [Self; 2] = [Self::PrometheusAdapter, Self::Thanos];
+    pub const BACKENDS: [Self; 3] = [Self::PrometheusAdapter, Self::Thanos, Self::VictoriaMetrics];
 
     /// The Go programs that only `make test-integrations` needs.
     pub const INTEGRATIONS: [Self; 4] = [Self::KedaOperator, Self::KedaAdapter, Self::Flagger, Self::ArgoRollouts];
@@ -154,6 +156,7 @@ impl Program {
             Self::KedaAdapter => "testkit-keda-adapter",
             Self::PrometheusAdapter => "testkit-prometheus-adapter",
             Self::Thanos => "thanos",
+            Self::VictoriaMetrics => "testkit-victoria-metrics",
             Self::Flagger => "testkit-flagger",
             Self::ArgoRollouts => "testkit-argo-rollouts",
         }
@@ -200,6 +203,7 @@ impl Program {
             (Self::KedaOperator | Self::KedaAdapter, _) => Wanted::from(2, 20),
             (Self::PrometheusAdapter, _) => Wanted::from(0, 12),
             (Self::Thanos, _) => Wanted::from(0, 42),
+            (Self::VictoriaMetrics, _) => Wanted::from(1, 151),
             (Self::Flagger, _) => Wanted::from(1, 44),
             (Self::ArgoRollouts, _) => Wanted::from(1, 10),
         }

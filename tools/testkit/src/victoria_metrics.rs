@@ -1,16 +1,13 @@
-//! A real single-node VictoriaMetrics from Debian's package. It scrapes every second, and accepts remote write.
+//! A real single-node VictoriaMetrics. It scrapes every second, and accepts remote write.
 
 use std::fs;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 
 use serde_json::json;
 
-use crate::binaries::BinaryError;
-use crate::cache::{self, print_progress};
+use crate::binaries::{Program, Versions};
 use crate::component::{Component, Probe};
 use crate::http::client;
-use crate::packages::{Manager, PackageError};
 use crate::ports::free_address;
 use crate::process::ProcessSpec;
 use crate::scrape_targets::ScrapeTargets;
@@ -29,19 +26,9 @@ pub struct VictoriaMetrics {
 }
 
 impl VictoriaMetrics {
-    /// Returns the path of the program, and unpacks the package into the cache on first use. Blocks.
-    pub fn locate() -> anyhow::Result<PathBuf> {
-        let cache = cache::directory().ok_or(BinaryError::NoCache)?;
-        let root = cache::fill_once::<PackageError>(&cache.join("tools/victoria-metrics-debian"), |root| {
-            print_progress("unpacking victoria-metrics (first time only; needs Debian or Ubuntu) ...");
-            Manager::Apt.unpack(&["victoria-metrics"], root)
-        })?;
-        Ok(root.join("usr/bin/victoria-metrics"))
-    }
-
     /// Starts a server, and returns when it is ready.
     pub async fn start() -> anyhow::Result<Self> {
-        let program = tokio::task::spawn_blocking(Self::locate).await??;
+        let program = tokio::task::spawn_blocking(|| Versions::default().locate(Program::VictoriaMetrics)).await??;
         let scratch = Scratch::new("testkit-victoria-metrics-")?;
         let (directory, address) = (scratch.path(), free_address());
         let targets = ScrapeTargets::create(directory.join("targets"))?;

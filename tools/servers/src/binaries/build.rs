@@ -113,6 +113,16 @@ static THANOS: Module = Module {
     ldflags: "-s -w -X github.com/prometheus/common/version.Version=0.42.4",
 };
 
+// Later releases need Go 1.27.
+static VICTORIA_METRICS: Module = Module {
+    folder: "victoria-metrics",
+    version: "v1.151.0",
+    go_mod: include_str!("../../go/victoria-metrics/go.mod"),
+    go_sum: include_str!("../../go/victoria-metrics/go.sum"),
+    tags: "",
+    ldflags: "-s -w -X github.com/VictoriaMetrics/VictoriaMetrics/lib/buildinfo.Version=1.151.0",
+};
+
 static FLAGGER: Module = Module {
     folder: "flagger",
     version: "v1.44.0",
@@ -198,6 +208,11 @@ impl GoBuild {
                 "2 minutes",
             ),
             Program::Thanos => (&THANOS, "github.com/thanos-io/thanos/cmd/thanos", "3 minutes"),
+            Program::VictoriaMetrics => (
+                &VICTORIA_METRICS,
+                "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics",
+                "2 minutes",
+            ),
             Program::Flagger => (&FLAGGER, "github.com/fluxcd/flagger/cmd/flagger", "2 minutes"),
             Program::ArgoRollouts => (
                 &ARGO_ROLLOUTS,
@@ -230,6 +245,7 @@ impl GoBuild {
             | Program::KedaAdapter
             | Program::PrometheusAdapter
             | Program::Thanos
+            | Program::VictoriaMetrics
             | Program::Flagger
             | Program::ArgoRollouts
             | Program::Registry => module.version,

@@ -106,7 +106,8 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::PrometheusAdapter
         | Program::Flagger
         | Program::ArgoRollouts
-        | Program::Thanos => &["--version"],
+        | Program::Thanos
+        | Program::VictoriaMetrics => &["--version"],
         Program::Coredns => &["-version"],
         Program::KubeStateMetrics => &["version"],
     };

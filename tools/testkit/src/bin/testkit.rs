@@ -13,7 +13,6 @@ use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
-use autoscaler_testkit::victoria_metrics::VictoriaMetrics;
 use clap::Parser;
 use tokio::sync::oneshot;
 
@@ -84,7 +83,6 @@ fn binaries(node: bool, backends: bool, integrations: bool) -> anyhow::Result<()
     }
     if backends {
         programs.extend(Program::BACKENDS);
-        println!("victoria-metrics {}", VictoriaMetrics::locate()?.display());
     }
     Ok(Versions::default().print_paths(&programs)?)
 }
