@@ -87,11 +87,13 @@ impl Cluster {
             let api_version = format!("{group}/{version}");
             let keep = |object: &DynamicObject| {
                 let (mut metadata, spec) = (object.metadata.clone(), &object.data["spec"]);
-                metadata.managed_fields = None;
+                let managers = metadata.managed_fields.take().unwrap_or_default();
                 let status = json!({"history": object.data["status"]["history"]});
-                Manifest::from(
+                let mut manifest = Manifest::from(
                     json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}),
-                )
+                );
+                manifest.is_server_side_applied = managers.iter().any(|it| it.operation.as_deref() == Some("Apply"));
+                manifest
             };
             match self.pages(of, all_namespaces, None, keep).await {
                 Ok(found) => {

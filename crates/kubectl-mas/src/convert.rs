@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
 use crate::cluster::Cluster;
 use crate::documents::{self, Document};
-use crate::manifest::{HPA, SCALED_OBJECT};
+use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::selection::{Filter, Selection};
 use crate::{CommandOutput, waiting_jobs};
 
@@ -66,7 +66,7 @@ pub(crate) async fn run(
         for manifest in converter.filter.autoscalers(&manifests)? {
             let place = format!("namespace {}", manifest.identity()[0]);
             let outcome = if keep_keda && manifest.kind() == SCALED_OBJECT {
-                converter.beside_keda(&manifest.object, hpas.get(&manifest.identity()).copied(), &place)
+                converter.beside_keda(manifest, hpas.get(&manifest.identity()).copied(), &place)
             } else {
                 converter.object(&manifest.object, &place)
             };
@@ -177,10 +177,10 @@ impl Converter<'_> {
     }
 
     /// Converts a `ScaledObject` for `--keep-keda`. `hpa` is the HPA that KEDA has created for it.
-    fn beside_keda(&mut self, object: &Value, hpa: Option<&Value>, place: &str) -> Outcome {
-        let about = self.note_seen(object, place);
+    fn beside_keda(&mut self, manifest: &Manifest, hpa: Option<&Value>, place: &str) -> Outcome {
+        let about = self.note_seen(&manifest.object, place);
         let hpa = hpa.context("KEDA has created no HPA for it: check that it is Ready, and not paused");
-        match hpa.and_then(|hpa| keda::kept::convert(object, hpa)) {
+        match hpa.and_then(|hpa| keda::kept::convert(manifest, hpa)) {
             Ok(drafts) => Outcome::Converted(drafts.map(|draft| self.write(&draft, &about)).join("---\n")),
             Err(error) => {
                 self.out.errors.push(format!("{about} was not converted: {error:#}"));

@@ -25,6 +25,8 @@ pub(crate) struct Manifest {
     pub(crate) object: Value,
     /// The source document, and the object's JSON pointer in it. `None` for an object from the cluster.
     origin: Option<(Rc<Origin>, String)>,
+    /// Whether the object is from the cluster, and a tool manages it by server-side apply.
+    pub(crate) is_server_side_applied: bool,
 }
 
 #[derive(Debug)]
@@ -71,7 +73,10 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
                 object["metadata"]["namespace"] = namespace.into();
             }
             let origin = Some((Rc::clone(&origin), pointer));
-            manifests.push(Manifest { object, origin });
+            manifests.push(Manifest {
+                origin,
+                ..object.into()
+            });
         }
     }
     manifests
@@ -79,7 +84,11 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
 
 impl From<Value> for Manifest {
     fn from(object: Value) -> Self {
-        Self { object, origin: None }
+        Self {
+            object,
+            origin: None,
+            is_server_side_applied: false,
+        }
     }
 }
 
