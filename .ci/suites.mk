@@ -221,6 +221,10 @@ replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Pr
 	$(CARGO) build --locked --release --package kubectl-mas
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
 
+.PHONY: latency-numbers
+latency-numbers: binaries ## Measure how a latency target follows a step of the load, at real speed (about 15 minutes)
+	$(SUITE) --nocapture time_of_a_scale_up_on_latency
+
 .PHONY: source-numbers
 source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)
 	@# One at a time, because one test's operator watches all namespaces.

@@ -642,6 +642,12 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+              readyPolicy:
+                description: Only in v1beta1.
+                type: string
+                enum:
+                - RequireMetrics
+                - IgnoreMetrics
             required:
             - maxReplicas
             - metrics
@@ -2387,7 +2393,7 @@ spec:
                     description: |-
                       A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
 
-                      Example: `avg_over_time(sum(redis_key_size{key="unacked"})[2m:15s])`
+                      Example: `avg_over_time(sum(rq_jobs{status="started"})[2m:15s])`
                     type: string
                     maxLength: 4096
                     minLength: 1
@@ -2444,6 +2450,16 @@ spec:
                     type: integer
                     maximum: 32
                     minimum: 1
+              readyPolicy:
+                description: >-
+                  Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for
+                  that condition, so set IgnoreMetrics if the autoscaler is part of an
+                  application's release. A Prometheus outage, or a new service without series, then does not
+                  fail the release. Scaling is the same with both values. Default RequireMetrics.
+                type: string
+                enum:
+                - RequireMetrics
+                - IgnoreMetrics
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a

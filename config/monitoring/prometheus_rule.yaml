@@ -43,8 +43,11 @@ spec:
         summary: An evaluation panicked. The autoscaler is tried again, later each time; others are not affected.
         runbook_url: docs/guide/operate.md#metricautoscalerpanicked
     - alert: MetricAutoscalerNotReady
-      # Ignores the reason, because a change from one failure to another is not a recovery.
-      expr: max by (namespace, name) (metric_autoscaler_condition{type="Ready", status!="True"}) == 1
+      # Ignores the reason, because a change from one failure to another is not a recovery. With
+      # readyPolicy: IgnoreMetrics, an autoscaler without a usable metric is Ready.
+      expr: >-
+        max by (namespace, name) (metric_autoscaler_condition{type="Ready", status!="True"}
+        or metric_autoscaler_condition{type="Ready", reason="NoUsableMetric"}) == 1
       for: 15m
       labels: {severity: warning}
       annotations:

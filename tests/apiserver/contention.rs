@@ -64,3 +64,29 @@ async fn operator_stops_scaling_after_another_tool_reverts_two_changes() {
     assert_eq!(env.replicas("Deployment", "web").await, 2);
     assert_eq!(env.scale_writes_since(mark).await.len(), 2);
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_writer_that_resets_the_count_every_minute_is_corrected_and_named_in_a_warning() {
+    let env = TestEnv::new("slow-resets").await;
+    env.set_load(800.0).await;
+    env.workload("Deployment", "web", 4).await;
+    let mut operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 8).await;
+    for warnings in [0, 1] {
+        operator = env
+            .restart_with_status(operator, "web", |status| {
+                status.history = status.history.as_deref().map(|history| later(history, -60_000));
+            })
+            .await;
+        operator.wait_evaluations(2).await;
+        env.scale_by_hand("Deployment", "web", 4).await;
+        env.wait_wanted("Deployment", "web", 8).await;
+        operator.wait_evaluations(3).await;
+        assert_eq!(env.events("web", "ReplicasReset").await.len(), warnings);
+    }
+    let event = env.events("web", "ReplicasReset").await.remove(0);
+    assert_eq!(event.type_.unwrap(), "Warning");
+    assert_mentions(&event.message.unwrap(), &["kubectl", "8 to 4"]);
+}

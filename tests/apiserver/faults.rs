@@ -6,6 +6,7 @@ mod coverage;
 mod data_checks;
 mod neighbours;
 mod outages;
+mod proxies;
 mod requests;
 mod responses;
 mod workload;

@@ -265,3 +265,32 @@ async fn empty_result_while_no_pod_is_ready_is_not_blamed_on_the_query() {
     env.wait_summary_mentions("web", &["no series", "no Ready pod"]).await;
     assert!(!env.status("web").await.summary.unwrap().contains("labels"));
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r39_tolerance_that_the_user_has_set_applies_while_every_slot_is_blocked() {
+    let env = started("queue-tolerance", 4, 2.0, 4.0).await;
+    let more = json!({"queue": {"completed": "vector(0)"}, "behavior": {"scaleUp": {"tolerance": "0.1"}}});
+    assert_stays(&env, &autoscale(&env, more).await, 4).await;
+}
+
+#[rstest::rstest]
+#[case::running_jobs_count_once(json!({"running": null, "arrivals": "vector(0.1)", "jobSeconds": 60}), (6.0, 0.0), 6, "6 in all")]
+#[case::batch(json!({"running": null, "arrivals": "vector(0)", "drainSeconds": 3600}), (7200.0, 0.0), 4, "workers stay")]
+#[case::every_slot_is_blocked(json!({"completed": "vector(0)"}), (2.0, 4.0), 5, "assumed")]
+#[case::paused(json!({"completed": "vector(0)"}), (720.0, 0.0), 6, "no job has ended")]
+#[case::too_many_run(json!({}), (0.0, 139.0), 10, "jobsPerReplica")]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r39_unusual_queue_gets_its_replica_count_and_an_explanation(
+    #[case] queue: Value,
+    #[case] jobs: (f64, f64),
+    #[case] replicas: u32,
+    #[case] term: &str,
+) {
+    let env = started("queue-unusual", 4, jobs.0, jobs.1).await;
+    let operator = autoscale(&env, json!({"queue": queue})).await;
+    env.wait_wanted("Deployment", "web", replicas).await;
+    assert_stays(&env, &operator, replicas).await;
+    assert_mentions(&env.status("web").await.summary.unwrap(), &[term]);
+}

@@ -195,3 +195,53 @@ async fn r32_day_of_the_month_applies_and_a_minimum_without_effect_is_reported()
     assert_eq!(code, 0);
     assert_mentions(&findings, &["warning", "no effect", "set spec.minReplicas to 1"]);
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r32_typo_does_not_scale_down_a_target_without_metrics() {
+    let env = TestEnv::new("schedule-typo").await;
+    env.workload("Deployment", "web", 6).await;
+    let mut typo = schedule("office", "minReplicas", 6, 0);
+    typo["except"] = json!(["2027-1-1"]);
+    let fields = json!({"minReplicas": 0, "timeZone": "Asia/Kathmandu", "schedules": [typo]});
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    let operator = env.operator().await;
+    for (bound, count, replicas) in [
+        ("minReplicas", 2, 6),
+        ("minReplicas", 8, 8),
+        ("maxReplicas", 3, 3),
+        ("maxReplicas", 0, 0),
+        ("minReplicas", 2, 2),
+    ] {
+        let schedules = json!([typo, schedule("valid", bound, count, 0)]);
+        env.edit("web", json!({"spec": {"schedules": schedules}})).await;
+        env.wait_wanted("Deployment", "web", replicas).await;
+        operator.wait_evaluations(3).await;
+        assert_eq!(env.replicas("Deployment", "web").await, replicas);
+    }
+    env.wait_summary_mentions("web", &["invalid", "SchedulesValid"]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r32_target_that_is_restored_at_zero_wakes_only_with_a_recurring_maximum_of_zero() {
+    let env = TestEnv::new("schedule-restored").await;
+    env.set_load(0.0).await;
+    let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
+    let night = schedule("night", "maxReplicas", 0, 12);
+    let past = json!({"name": "move", "maxReplicas": 0, "from": "2026-01-01T08:00", "until": "2026-01-01T09:00"});
+    for (name, min, schedule) in [("web", 2, &night), ("worker", 0, &night), ("stopped", 2, &past)] {
+        env.workload("Deployment", name, 0).await;
+        let fields =
+            json!({"minReplicas": min, "metrics": metrics, "timeZone": "Asia/Kathmandu", "schedules": [schedule]});
+        env.create(&env.beta("Deployment", name, fields)).await;
+    }
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "web", 2).await;
+    env.wait_wanted("Deployment", "worker", 1).await;
+    env.wait_condition("stopped", "Ready", "True", "ScalingDisabled").await;
+
+    env.scale_by_hand("Deployment", "web", 0).await;
+    env.wait_condition("web", "Ready", "True", "ScalingDisabled").await;
+    assert_eq!(env.events("web", "SuccessfulRescale").await.len(), 1);
+}

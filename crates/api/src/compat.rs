@@ -111,6 +111,7 @@ impl From<MetricAutoscalerSpec> for Spec {
             data_checks: None,
             queue: None,
             owner_check: None,
+            ready_policy: None,
         }
     }
 }

@@ -18,7 +18,8 @@ use crate::status::MAX_CONDITION_MESSAGE;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConditionType {
     /// The spec is valid, the target exists, no other autoscaler scales it, and at least one metric can be read.
-    /// Normally True. `kubectl wait`, Argo CD and Flux check this condition.
+    /// `readyPolicy: IgnoreMetrics` waives the last of these. Normally True. `kubectl wait`, Helm 4, Argo CD and Flux
+    /// check this condition.
     Ready,
     /// The operator computes the replica count from the metrics. Normally True.
     ScalingActive,
@@ -69,7 +70,7 @@ impl ConditionType {
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Ready => {
-                "The spec is valid, the target exists, nothing else scales it, and at least one metric can be read. A paused autoscaler needs no metric."
+                "The spec is valid, the target exists, nothing else scales it, and at least one metric can be read. No metric is needed during a pause, or with readyPolicy: IgnoreMetrics."
             }
             Self::ScalingActive => "The operator computes the number of replicas from the metrics.",
             Self::AbleToScale => "The operator can read and write the replicas of the target.",

@@ -61,8 +61,11 @@ impl v1beta1::Spec {
 
     /// Validates the queue, if there is one, and converts it to the settings of the core.
     pub fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
-        let settings = |queue| queue::settings(queue, self.min_replicas == 0);
-        self.queue.as_ref().map(settings).transpose()
+        let Some(queue) = &self.queue else { return Ok(None) };
+        let mut policy = queue::settings(queue, self.min_replicas == 0)?;
+        let scale_up = self.behavior.as_ref().and_then(|behavior| behavior.scale_up.as_ref());
+        policy.has_own_tolerance = scale_up.is_some_and(|rules| rules.tolerance.is_some());
+        Ok(Some(policy))
     }
 }
 

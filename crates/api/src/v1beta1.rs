@@ -31,7 +31,7 @@ pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,
     PodsMetric, ResourceMetric, TargetType,
 };
-pub use spec::{Autoscaler, OwnerCheck, Spec};
+pub use spec::{Autoscaler, OwnerCheck, ReadyPolicy, Spec};
 pub use status::Status;
 
 use crate::SpecError;

@@ -2,7 +2,7 @@
 //!
 //! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
 //!    **Anticipate** the load with a forecast (R33), **cap** the result (R35), and **estimate** the load of pods
-//!    without data (R2).
+//!    without data (R2). The proposal of a **latency** is limited after a scale-up (R40).
 //! 2. **Remember** the recommendation in the history (R13 to R16).
 //! 3. **Bound** it by `minReplicas`, `maxReplicas` and the schedules (R12, R32).
 //! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
@@ -20,7 +20,9 @@ mod anticipate;
 mod bound;
 mod cap;
 mod cool_down;
+mod corrections;
 mod estimate;
+mod latency;
 mod limit_rate;
 mod lock;
 mod propose;
@@ -193,7 +195,7 @@ impl<'a> Pipeline<'a> {
         self.history.acting = self.observation.standing == Standing::Acts && self.trail.asked != Asked::Disabled;
         self.needs_probe |= self.steady_reading_needs_probe();
         let is_corrected = |finding: &Finding| matches!(finding.cause, Cause::LateSamples { result: Some(_), .. });
-        self.history.has_late_samples = self.trail.findings.iter().any(is_corrected);
+        self.history.has_late_samples = self.details.findings.iter().any(is_corrected);
         let next_change = if self.needs_probe || desired != self.current {
             None
         } else if let Some(removal) = &self.trail.removal {

@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cap::CapStep;
+use crate::finding::queue_load;
 use crate::forecast::ForecastStep;
 use crate::policy::Target;
 use crate::queue::{NAME as QUEUE, QueueLoad};
@@ -280,10 +281,28 @@ impl Decision {
 
     /// Returns the jobs and the slots of `spec.queue`, if `step` is its metric.
     pub fn queue_of(&self, step: &MetricStep) -> Option<&QueueLoad> {
-        self.trail.findings.iter().find_map(|finding| match &finding.cause {
-            Cause::Queue(load) if step.metric == QUEUE => Some(&**load),
-            _ => None,
-        })
+        if step.metric != QUEUE {
+            return None;
+        }
+        queue_load(&self.trail.findings)
+    }
+
+    /// Returns whether the target scales up, or only waits for a limit on scaling up to end.
+    pub(crate) fn wants_scale_up(&self) -> bool {
+        let delays = |limit: &Limit| limit.wanted > self.current && limit.until.is_some();
+        self.desired > self.current || self.limits().any(delays) || self.limited_latency().is_some()
+    }
+
+    /// Returns a latency that is above its target value, but causes no further scale-up for now (R40).
+    pub fn limited_latency(&self) -> Option<&MetricStep> {
+        let is_held = |step: &MetricStep| step.proposal.is_some_and(|proposal| proposal.replicas == self.current);
+        self.metrics()
+            .find(|step| is_held(step) && self.is_outdated_latency(step))
+    }
+
+    pub(crate) fn is_outdated_latency(&self, step: &MetricStep) -> bool {
+        let mut findings = self.findings(&step.metric);
+        findings.any(|finding| matches!(finding.cause, Cause::OutdatedLatency { .. }))
     }
 
     /// Returns whether the `arrivals` of `spec.queue` are known. They wake the target even if no metric is usable.

@@ -18,7 +18,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::decision::{Asked, Basis, LimitCause, Rescale};
 use crate::history::{Contention, Restoration};
-use crate::{ChangeCause, Decision, Direction, Limit, Replicas, TargetKind};
+use crate::{ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
 pub use busy_pods::{busy_pods_removed, pod_delay};
 pub use causes::cause;
@@ -30,7 +30,7 @@ pub use planned::{forecast, next_schedule, schedule, scheduled};
 pub use readings::{reading, why_failed};
 pub use sleep::last_replica;
 
-/// Explains a decision in one sentence: the action, the metric that drives it, and the limit that applies.
+/// Explains a decision in one sentence: the action, the limit that decides it, and the metric that drives it.
 pub fn summary(decision: &Decision) -> String {
     let mut text = action(decision);
     if decision.is_disabled() {
@@ -48,29 +48,28 @@ pub fn summary(decision: &Decision) -> String {
     {
         put(&mut text, format_args!(" instead of {wanted}"));
     }
-    if let Some(reason) = reason(decision) {
-        put(&mut text, format_args!(": {reason}"));
+    let mut limit = limit.filter(|limit| !is_named_by_reason(decision, limit));
+    // Busy pods are the last limit, so they decide.
+    let mut clauses: Vec<String> = pod_delay(decision).into_iter().collect();
+    for step in decision.metrics().filter(|step| decision.winner() != Some(step)) {
+        let blocks = |limit: &mut &Limit| matches!(&limit.cause, LimitCause::MetricNotFresh { metric, .. } if *metric == step.metric);
+        // The findings of a blocking metric are more specific than its limit.
+        let replaces_limit = decision.findings(&step.metric).next().is_some() && limit.take_if(blocks).is_some();
+        if replaces_limit || estimates().any(|it| it.is_about(&step.metric)) {
+            clauses.push(metric_of(decision, step));
+        }
     }
-    let limit = limit.filter(|limit| !is_named_by_reason(decision, limit));
-    let blocker = limit.and_then(|limit| match &limit.cause {
-        LimitCause::MetricNotFresh { metric, .. } if decision.findings(metric).next().is_some() => Some(metric),
-        _ => None,
-    });
-    let others = decision.metrics().filter(|step| decision.winner() != Some(step));
-    for step in others.filter(|step| blocker == Some(&step.metric) || estimates().any(|it| it.is_about(&step.metric))) {
-        put(&mut text, format_args!("; {}", metric_of(decision, step)));
-    }
-    if let (Some(limit), None) = (limit, blocker) {
-        put(&mut text, format_args!("; {}", self::limit(limit)));
-    }
-    for clause in busy_pods::clauses(decision) {
-        put(&mut text, format_args!("; {clause}"));
+    clauses.extend(limit.map(self::limit));
+    clauses.extend(reason(decision));
+    clauses.extend(busy_pods::predicted_removal(decision));
+    if !clauses.is_empty() {
+        put(&mut text, format_args!(": {}", clauses.join("; ")));
     }
     if let Some(from) = runaway_start(decision) {
         let to = decision.current;
         let hint = format!(
             "; the metric is still above its target value after scaling up from {from} to {to}: if it is a total, \
-             such as a queue length, use averageValue"
+             such as a queue length, use averageValue; if it covers a range of time, set cooldown.scaleUpSeconds to that range"
         );
         text.push_str(&hint);
     }
@@ -106,7 +105,7 @@ fn runaway_start(decision: &Decision) -> Option<Replicas> {
     });
     let (count, from) = scale_ups.fold((0, decision.current), |(count, _), change| (count + 1, change.from));
     let is_runaway = count >= threshold && decision.current.get() >= from.get().saturating_mul(threshold);
-    (is_value && is_above && is_runaway).then_some(from)
+    (is_value && is_above && is_runaway && !decision.is_outdated_latency(winner)).then_some(from)
 }
 
 /// Returns the [`summary`] with a prefix that marks it as a dry run.
@@ -156,7 +155,7 @@ pub fn reason(decision: &Decision) -> Option<String> {
         .corrected
         .map(corrected)
         .or_else(|| sleep::after_schedule(decision));
-    let parts: Vec<String> = [corrected, scheduled(decision), recommended, cap(decision)]
+    let parts: Vec<String> = [corrected, scheduled(decision), cap(decision), recommended]
         .into_iter()
         .flatten()
         .collect();
@@ -182,7 +181,10 @@ pub fn why(decision: &Decision, stored: Replicas) -> String {
     if let Some(limit) = cut {
         put(&mut text, format_args!("; {}", self::limit(limit)));
     }
-    for clause in busy_pods::clauses(decision) {
+    for clause in busy_pods::predicted_removal(decision)
+        .into_iter()
+        .chain(pod_delay(decision))
+    {
         put(&mut text, format_args!("; {clause}"));
     }
     text.push_str(&altered(decision, stored));
@@ -284,7 +286,7 @@ pub fn contended(contention: Contention, by: Option<&str>) -> String {
     )
 }
 
-/// Describes a change of the replica count by a tool that wrote the whole workload (R22).
+/// Describes a change of the replica count by a tool that wrote the whole workload, or that keeps reverting it (R22).
 pub fn reset(Rescale { from, to }: Rescale, by: &str) -> String {
     format!("{by} reset spec.replicas from {from} to {to}: if that was not intended, {STOP_RESETS}")
 }
@@ -312,6 +314,14 @@ pub fn span(length: SignedDuration) -> String {
         return format!("{}.{} s", tenths / 10, tenths.unsigned_abs() % 10);
     }
     format!("{} s", length.as_secs())
+}
+
+/// Formats a quantity, but writes 0.667 for 666.667m.
+fn decimal(value: Quantity) -> String {
+    if (Quantity::from_millis(10)..Quantity::from_units(1)).contains(&value) {
+        return ((value.as_f64() * 1_000.0).round() / 1_000.0).to_string();
+    }
+    value.to_string()
 }
 
 fn put(text: &mut String, part: std::fmt::Arguments<'_>) {

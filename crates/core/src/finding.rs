@@ -42,6 +42,14 @@ impl Finding {
     }
 }
 
+/// Returns the load of `spec.queue`, if the findings have it.
+pub(crate) fn queue_load(findings: &[Finding]) -> Option<&QueueLoad> {
+    findings.iter().find_map(|finding| match &finding.cause {
+        Cause::Queue(load) => Some(&**load),
+        _ => None,
+    })
+}
+
 /// The reason why a replica count is held, limited or corrected. Each `selector` field holds a PromQL selector
 /// of the query.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -178,9 +186,30 @@ pub enum Cause {
     SeriesEnded,
     /// The query's result is empty, and the target has replicas but no Ready pod.
     NoReadyPod,
+    /// The range of a latency query reaches back to before the last scale-up's pods were Ready (R40).
+    OutdatedLatency {
+        /// The query's result for the time since then, if it has one.
+        recent: Option<Quantity>,
+        /// Whether the metric may cause a scale-up without that result.
+        may_step: bool,
+    },
+    /// `queue.running` is above the number of jobs that `maxReplicas` can run (R39).
+    TooManyRunning {
+        /// The slots of `maxReplicas`.
+        slots: Quantity,
+    },
 }
 
 impl Cause {
+    /// Returns the query's result before the correction, if the cause is that a probe has corrected it (R2, R2a).
+    pub(crate) const fn uncorrected(&self) -> Option<Quantity> {
+        match self {
+            Self::LateSamples { result, .. } => *result,
+            Self::CountedTwice { result, .. } | Self::UnequalDelays { result, .. } => Some(*result),
+            _ => None,
+        }
+    }
+
     /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
     pub const fn missing_pods(&self) -> Option<Replicas> {
         match self {
@@ -222,6 +251,8 @@ impl Cause {
             | Self::CountedTwice { .. }
             | Self::Infinite
             | Self::CannotWake { .. }
+            | Self::OutdatedLatency { .. }
+            | Self::TooManyRunning { .. }
             | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }

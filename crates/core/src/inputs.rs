@@ -8,9 +8,11 @@ use jiff::Timestamp;
 
 use crate::cap::Cap;
 use crate::forecast::Forecast;
-use crate::queue::{self, QueuePolicy};
+use crate::queue::{self, QueuePart, QueuePolicy};
 use crate::schedule::Schedules;
-use crate::{Decision, Details, History, MetricPolicy, MetricReading, Observation, Policy, Reading, decide_with};
+use crate::{
+    Cause, Decision, Details, Finding, History, MetricPolicy, MetricReading, Observation, Policy, Reading, decide_with,
+};
 
 /// The settings, the readings and the history of one decision.
 #[derive(Debug, Clone, Copy)]
@@ -62,7 +64,8 @@ impl<'a> Inputs<'a> {
                 details.scheduled = schedules.at(self.now);
             }
             let asleep_since = self.history.sleep.since;
-            details.was_switched_off = asleep_since.is_some_and(|since| schedules.at(since).is_off());
+            details.was_switched_off = details.scheduled.may_be_restored(self.history)
+                || asleep_since.is_some_and(|since| schedules.at(since).is_off());
         }
         details.cap = self
             .cap_reading
@@ -87,6 +90,17 @@ impl<'a> Inputs<'a> {
         let metric = self.policy.metrics.iter().find(|metric| metric.name == queue::NAME)?;
         let mut observation = self.observation.clone();
         let reading = queue.reading(metric, &observation.readings, observation.replicas, details);
+        // The surge pods of a rollout run jobs too.
+        let slots = queue::slots_of(metric, self.policy.bounds.max().max(observation.replicas));
+        let running = observation
+            .readings
+            .iter()
+            .find(|read| read.name == QueuePart::Running.name());
+        if observation.rollout.is_none() && running.and_then(|read| read.reading.value_for_scale_up()) > Some(slots) {
+            details
+                .findings
+                .push(Finding::new(queue::NAME, Cause::TooManyRunning { slots }));
+        }
         observation.readings.push(MetricReading::one(queue::NAME, reading));
         Some(observation)
     }

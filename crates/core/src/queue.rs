@@ -6,9 +6,10 @@
 mod load;
 
 pub use self::load::{NAME, QueueLoad, QueuePart, QueuePolicy};
+use crate::finding::queue_load;
 use crate::{
     Cause, Details, Evidence, Finding, MetricPolicy, MetricReading, PartialCause, Quantity, Reading, Replicas, Seconds,
-    WhenMissing,
+    Target, WhenMissing,
 };
 
 const ONE: Quantity = Quantity::from_units(1);
@@ -23,6 +24,7 @@ impl QueuePolicy {
             drain,
             job_seconds: None,
             activation: Quantity::ZERO,
+            has_own_tolerance: false,
         }
     }
 
@@ -30,18 +32,24 @@ impl QueuePolicy {
     ///
     /// The findings about the parts in `details` become findings about `metric`. Further findings state the load, and
     /// name each unusable part.
-    pub fn reading(
+    pub fn reading<'a>(
         self,
         metric: &MetricPolicy,
-        readings: &[MetricReading],
+        readings: &'a [MetricReading],
         replicas: Replicas,
         details: &mut Details,
     ) -> Reading {
         let part = |read| self.part(read, metric, replicas, details);
         let parts: Vec<Part<'_>> = readings.iter().filter_map(part).collect();
         let find = |name| parts.iter().find(|part| part.name == name);
-        let load = self.load(|name| find(name)?.value, replicas);
-        let corrected = self.load(|name| find(name)?.corrected(), replicas).slots;
+        let load_of = |value: fn(&Part<'a>) -> Option<Quantity>| QueueLoad {
+            present_slots: slots_of(metric, replicas),
+            ..self.load(|name| value(find(name)?), replicas)
+        };
+        let mut load = load_of(|part| part.value);
+        let corrected = load_of(Part::corrected).value();
+        // The first decision of an evaluation precedes the probes.
+        load.uncorrected_slots = queue_load(&details.findings).map_or(load.value(), |first| first.uncorrected_slots);
         adopt_findings(details, &load);
 
         // Without the backlog, other queries that show no work do not prove that there is none.
@@ -60,7 +68,7 @@ impl QueuePolicy {
             let cause = Cause::UnusableQueuePart(part.name, part.reading.clone());
             details.findings.push(Finding::new(NAME, cause));
         }
-        combine(&parts, load.slots.max(least), corrected.max(least))
+        combine(&parts, load.value().max(least), corrected.max(least))
     }
 
     /// Interprets a reading, if it is that of a part.
@@ -117,20 +125,25 @@ impl QueuePolicy {
         let arrivals = amount(QueuePart::Arrivals);
 
         // Little's law gives the duration. With less than one running job, the scrapes have seen too few of them.
-        let job_seconds = if running >= ONE && completed > Quantity::ZERO {
+        let measured = if running >= ONE && completed > Quantity::ZERO {
             Some(scaled(running, ONE, completed))
         } else if amount(QueuePart::JobSecondsFrom) > Quantity::ZERO {
             value(QueuePart::JobSecondsFrom)
         } else {
-            self.job_seconds
+            None
         };
+        let job_seconds = measured.or(self.job_seconds);
         let drain = Quantity::from_units(self.drain.get().into());
-        let busy = match (value(QueuePart::Arrivals), job_seconds) {
-            (Some(arrivals), Some(seconds)) => Some(scaled(arrivals, seconds, ONE)),
-            _ => value(QueuePart::Running),
-        };
+        let mut busy = value(QueuePart::Running);
+        let mut queued = waiting;
+        if let (Some(arrivals), Some(seconds)) = (value(QueuePart::Arrivals), job_seconds) {
+            let in_progress = scaled(arrivals, seconds, ONE);
+            busy = Some(in_progress);
+            // In this form, `waiting` includes the jobs in progress.
+            queued = Quantity::from_nanos(waiting.nanos() - in_progress.nanos()).or_zero_if_negative();
+        }
         // A job that is longer than the drain time, or may be, needs a slot of its own.
-        let backlog = scaled(waiting, job_seconds.unwrap_or(drain).min(drain), drain);
+        let backlog = scaled(queued, job_seconds.unwrap_or(drain).min(drain), drain);
 
         // Arrivals must not wake a target that the user wants asleep until enough jobs wait.
         let awaits_backlog =
@@ -150,8 +163,17 @@ impl QueuePolicy {
             job_seconds,
             busy,
             slots,
+            is_duration_assumed: measured.is_none(),
+            present_slots: Quantity::ZERO,
+            uncorrected_slots: slots,
         }
     }
+}
+
+/// Returns the number of jobs that `replicas` run at once.
+pub(crate) fn slots_of(metric: &MetricPolicy, replicas: Replicas) -> Quantity {
+    let of_one = metric.target.map_or(ONE, Target::amount);
+    scaled(of_one, Quantity::from_units(replicas.get().into()), ONE)
 }
 
 /// The reading of one query of the queue.
@@ -208,7 +230,12 @@ fn combine(parts: &[Part<'_>], slots: Quantity, corrected: Quantity) -> Reading 
 /// Attributes the findings about the parts to the queue's metric, and replaces those of an earlier call with `load`.
 fn adopt_findings(details: &mut Details, load: &QueueLoad) {
     let findings = &mut details.findings;
-    findings.retain(|finding| !matches!(finding.cause, Cause::Queue(_) | Cause::UnusableQueuePart(..)));
+    findings.retain(|finding| {
+        !matches!(
+            finding.cause,
+            Cause::Queue(_) | Cause::UnusableQueuePart(..) | Cause::TooManyRunning { .. }
+        )
+    });
     for name in findings.iter_mut().filter_map(|finding| finding.metric.as_mut()) {
         if QueuePart::from_name(name).is_some() {
             NAME.clone_into(name);

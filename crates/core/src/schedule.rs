@@ -6,7 +6,7 @@ use jiff::civil::{Date, DateTime, Time, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::{Bounds, Replicas};
+use crate::{Bounds, History, Replicas};
 
 /// The schedules of one autoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,6 +109,10 @@ pub struct Scheduled {
     pub active: Vec<ScheduledBound>,
     /// The bound that starts next.
     pub next: Option<ScheduledBound>,
+    /// Whether any recurring schedule has a maximum of 0.
+    has_recurring_zero: bool,
+    /// The implied minimum of [`Schedules::otherwise_one`], even while another minimum applies.
+    pub(crate) while_malformed: Option<ScheduledBound>,
 }
 
 impl Schedule {
@@ -142,6 +146,7 @@ impl Schedules {
     }
 
     /// Returns these schedules for a target that keeps one replica while no minimum applies, unless a maximum is 0.
+    /// This is for a list that lacks a malformed schedule, so a target without metrics does not scale down either.
     #[must_use]
     pub fn otherwise_one(self) -> Self {
         let otherwise = Some((BoundKind::Minimum, Replicas::new(1)));
@@ -153,6 +158,8 @@ impl Schedules {
         let mut scheduled = Scheduled::default();
         let mut upcoming = Vec::new();
         for schedule in &self.list {
+            let recurs = !matches!(schedule.periods, Periods::Once { .. });
+            scheduled.has_recurring_zero |= recurs && schedule.max == Some(Replicas::ZERO);
             let bounds = [
                 (BoundKind::Minimum, schedule.min, self.lead),
                 (BoundKind::Maximum, schedule.max, SignedDuration::ZERO),
@@ -184,15 +191,18 @@ impl Schedules {
                 bound.overridden_from = next_minimum_above(bound.replicas).filter(|from| *from < bound.until);
             }
         }
-        if let Some(otherwise) = self.otherwise
-            && scheduled.minimum().is_none()
-            && !scheduled.is_off()
-        {
+        if let Some(otherwise) = self.otherwise {
             let until = next_minimum_above(Replicas::ZERO).unwrap_or(Timestamp::MAX);
-            scheduled.active.push(ScheduledBound {
+            let implied = ScheduledBound {
                 is_implied: true,
                 ..self.bound("", otherwise, (Timestamp::MIN, until))
-            });
+            };
+            if implied.kind == BoundKind::Minimum {
+                scheduled.while_malformed = Some(implied.clone());
+            }
+            if scheduled.minimum().is_none() && !scheduled.is_off() {
+                scheduled.active.push(implied);
+            }
         }
         scheduled.next = upcoming.into_iter().min_by_key(|next| next.from);
         scheduled
@@ -295,6 +305,11 @@ impl Scheduled {
     /// Returns whether a schedule switches the target off: a maximum of 0 is active, and no minimum overrides it.
     pub fn is_off(&self) -> bool {
         self.minimum().is_none() && self.maximum().is_some_and(|max| max.replicas == Replicas::ZERO)
+    }
+
+    /// Returns whether a target at 0 may come from a backup that was taken while a schedule had switched it off.
+    pub fn may_be_restored(&self, history: &History) -> bool {
+        self.has_recurring_zero && history.last_replicas.is_none()
     }
 
     /// Returns the next time at which a bound starts or ends.

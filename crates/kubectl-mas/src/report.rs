@@ -195,6 +195,12 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             .find(|condition| condition.type_ == of.as_str())
     };
     let is_joining = find(ConditionType::MembershipStable).is_some_and(|it| it.reason == reason::MEMBER_JOINING);
+    // With `readyPolicy: IgnoreMetrics`, `Ready` is True.
+    if find(ConditionType::Ready).is_some_and(|ready| ready.reason == reason::NO_USABLE_METRIC)
+        && let Some(active) = find(ConditionType::ScalingActive)
+    {
+        add(0, &active.reason, &active.message);
+    }
     for (rank, of) in CONDITIONS.into_iter().enumerate() {
         // Skip `AbleToScale` if it has the same reason as `Ready`, because it then only states a consequence of the
         // same problem.

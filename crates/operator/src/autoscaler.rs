@@ -4,6 +4,7 @@
 //! [`MembershipParts`].
 
 pub(crate) mod busy_pods;
+pub(crate) mod latency;
 pub(crate) mod membership;
 pub(crate) mod membership_parts;
 pub(crate) mod memory;

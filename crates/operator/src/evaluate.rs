@@ -3,6 +3,7 @@
 pub(crate) mod busy_pods;
 pub(crate) mod decide;
 pub(crate) mod histories;
+pub(crate) mod latency;
 mod limiting_query;
 pub(crate) mod observe;
 pub(crate) mod probe;

@@ -18,6 +18,7 @@ use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::histories::fetch_histories;
+use crate::evaluate::latency;
 use crate::evaluate::observe::{Input, Seen, observe};
 use crate::evaluate::probe::probe_metrics;
 use crate::evaluate::read::{explain_empty_results, read_all};
@@ -152,7 +153,7 @@ async fn evaluate(
     if let Some(conflict) = seen.conflict.take() {
         return Some(Plan::conflicting(conflict, *seen, &mut autoscaler.memory));
     }
-    let seen = seen.resized(resized);
+    let mut seen = seen.resized(resized);
     fetch_histories(&seen, &mut autoscaler.forecasts);
 
     let found = seen.observation.replicas;
@@ -160,7 +161,16 @@ async fn evaluate(
         autoscaler.record_change(change);
     }
 
+    let outdated = latency::find_outdated(&seen, &mut autoscaler.memory);
+    if !outdated.is_empty() {
+        let read = Box::pin(latency::read_recent(context, &seen, outdated));
+        let (findings, resized) = poll_members_while(context, autoscaler, stop, read).await?;
+        seen.details.findings.extend(findings);
+        seen = seen.resized(resized);
+    }
+
     let decided = decide(context, autoscaler, seen, stop).await?;
+    latency::record_proposals(&decided.decision, &mut autoscaler.memory);
     Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
 }
 

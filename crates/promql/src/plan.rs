@@ -20,6 +20,7 @@ mod counter;
 mod durations;
 mod fixes;
 mod joins;
+mod latency;
 mod leaf;
 mod leaves;
 mod literals;
@@ -154,6 +155,8 @@ pub struct QueryPlan {
     pub has_inverse: bool,
     /// Whether the query joins its series with the readiness of their pods.
     pub joins_readiness: bool,
+    /// How far back the ranges reach, if the result is the quantile or the mean of a histogram (R40).
+    pub latency_range: Option<SignedDuration>,
 }
 
 impl QueryPlan {
@@ -258,6 +261,11 @@ impl PlannedQuery {
         on_a_thread(PARSER_STACK_BYTES, || Ok(correction.apply(self.text()))).ok()?
     }
 
+    /// Returns a query that reads only the last `period`, and has no result until that period has enough samples.
+    pub(crate) fn shortened(&self, period: Duration) -> Option<String> {
+        on_a_thread(PARSER_STACK_BYTES, || Ok(latency::shortened(self.text(), period))).ok()?
+    }
+
     /// Returns the query with common mistakes fixed, as a suggestion for the user. Returns `None` if no fix applies, or
     /// the query cannot be rewritten.
     pub fn with_fixes(&self, fixes: &[Fix]) -> Option<String> {
@@ -315,6 +323,7 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         is_mean: mean::is_mean(&expression),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
+        latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),
         has_constant: shape::has_constant(&expression),
         has_inverse: shape::has_inverse(&expression),
         joins_readiness: shape::joins_readiness(&expression, query),

@@ -226,6 +226,19 @@ impl Prometheus {
         probes.with_warnings(checked)
     }
 
+    /// Returns the result of a latency query for only the last `period`, if it has a complete one (R40).
+    pub async fn recent_latency(&self, query: &PlannedQuery, period: Duration, deadline: Instant) -> Option<Quantity> {
+        let text = query.shortened(period)?.into();
+        let response = self
+            .fetch_picked(RequestKind::Probe, query, &text, None, deadline)
+            .await;
+        match response.ok()?.result(None, Evidence::Probed).reading {
+            // A latency of 0 stands for an empty result or NaN, as with `or vector(0)`.
+            Reading::Fresh { value, .. } if value > Quantity::ZERO => Some(value),
+            _ => None,
+        }
+    }
+
     /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.
     pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext, deadline: Instant) -> Vec<Cause> {
         let Ok(plan) = query.plan() else { return Vec::new() };

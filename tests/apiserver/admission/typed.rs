@@ -15,6 +15,7 @@ async fn get_and_replace_with_the_typed_resource_keeps_every_field() {
     let fields = json!({
         "minReplicas": 1, "mode": "DryRun", "dataChecks": "Disabled", "ownerCheck": "Disabled", "timeZone": "UTC",
         "metrics": [{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}, "dataChecks": "Enabled"}],
+        "readyPolicy": "IgnoreMetrics",
         "cooldown": {"scaleUpSeconds": 5},
         "fallback": {"minReplicas": 2, "afterSeconds": 60},
         "schedules": [{"name": "office", "minReplicas": 1, "from": "08:00", "until": "18:00"}],

@@ -3,6 +3,8 @@
 use std::fs;
 
 use acceptance::docs::marked;
+use autoscaler_testkit::fault_proxy::Fault;
+use serde_json::{Value, json};
 
 use super::{counts_until, on_own_plane};
 use crate::shared::repository;
@@ -85,4 +87,55 @@ async fn runbooks_work_with_helm_and_a_deleted_namespace_fails_no_upgrade() {
         {raise} --take-ownership; kubectl -n store get rolebinding metric-autoscaler-busy-pods"
     ))
     .await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa() {
+    let env = on_own_plane("helm-wait").await;
+    let _operator = env.operator().await;
+    env.shell("mkdir -p chart/templates; printf 'apiVersion: v2\\nname: web\\nversion: 1.0.0' >chart/Chart.yaml")
+        .await;
+    let write = |name: &str, text: &str| fs::write(env.directory.join("chart/templates").join(name), text).unwrap();
+    write(
+        "web.yaml",
+        &env.workload_manifest("Deployment", "web", 1)
+            .replace("  replicas: 1\n", ""),
+    );
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
+    let spec = json!({"scaleTargetRef": target, "minReplicas": 3, "maxReplicas": 10});
+    let hpa = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}, "spec": spec});
+    write("hpa.yaml", &hpa.to_string());
+    env.shell("helm install web ./chart --wait").await;
+    env.wait_replicas("Deployment", "web", 3).await;
+
+    let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
+    let mut spec = json!({"metrics": metrics, "mode": "DryRun"});
+    write("autoscaler.yaml", &env.beta("Deployment", "web", spec.clone()));
+    let failure = env.shell("! helm upgrade web ./chart --wait --timeout 8s 2>&1").await;
+    assert_mentions(&failure, &["MetricAutoscaler"]);
+
+    let upgrade = marked("helm-switch-over").remove(0);
+    let policy: Value = serde_saphyr::from_str(&marked("ready-policy")[0]).unwrap();
+    json_patch::merge(&mut spec, &policy["spec"]);
+    write("autoscaler.yaml", &env.beta("Deployment", "web", spec.clone()));
+    env.shell(&upgrade).await;
+
+    env.set_load(500.0).await;
+    spec["mode"] = json!("Active");
+    write("autoscaler.yaml", &env.beta("Deployment", "web", spec));
+    env.shell(&format!("rm chart/templates/hpa.yaml; {upgrade}")).await;
+    assert_eq!(counts_until(&env, "web", 5).await, "3 5");
+
+    env.proxy.inject(Fault::HangUp);
+    env.wait_condition("web", "Ready", "True", "NoUsableMetric").await;
+    env.shell(&format!(
+        "sed -i 's/image: none/image: newer/' chart/templates/web.yaml; {upgrade}"
+    ))
+    .await;
+    assert_eq!(
+        env.shell("kubectl get deployment web -o jsonpath='{..image} {.spec.replicas}'")
+            .await,
+        "newer 5"
+    );
 }

@@ -50,8 +50,8 @@ impl Redis {
     }
 }
 
-/// Creates a Deployment and its `ScaledObject`, without the annotation of `kubectl apply`. Returns the `ScaledObject`.
-async fn scaled_by_keda(env: &TestEnv, name: &str, fields: &Value) -> String {
+/// Creates a Deployment and its `ScaledObject`, the latter with this kubectl command.
+async fn scaled_by_keda(env: &TestEnv, command: &str, name: &str, fields: &Value) {
     env.workload("Deployment", name, 1).await;
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 0}, "scaleUp": {"policies": [{"type": "Pods", "value": 10, "periodSeconds": 1}]}});
     let mut spec = json!({
@@ -61,8 +61,9 @@ async fn scaled_by_keda(env: &TestEnv, name: &str, fields: &Value) -> String {
     json_patch::merge(&mut spec, fields);
     let metadata = json!({"name": name, "namespace": env.namespace});
     let object = json!({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": metadata, "spec": spec});
-    env.create(&object.to_string()).await;
-    object.to_string()
+    env.typed(&format!("{command} -f -"), &object.to_string())
+        .await
+        .unwrap();
 }
 
 async fn start() -> (TestEnv, Keda, Redis) {
@@ -87,7 +88,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
     let fallback = json!({"failureThreshold": 39, "replicas": 9});
     let fields =
         json!({"minReplicaCount": 1, "idleReplicaCount": 0, "fallback": fallback, "triggers": [redis.trigger()]});
-    let old = scaled_by_keda(&env, "worker", &fields).await;
+    scaled_by_keda(&env, "create", "worker", &fields).await;
     wait(3).await;
     let operator = env.operator().await;
     println!(
@@ -135,12 +136,9 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
     keda.adapter.start().await.unwrap();
     assert_eq!(counts_until(&env, "worker", 4).await, "3 6 2 1 0 5 7 4 9 4");
 
-    env.typed("apply -f -", &old).await.unwrap();
-    assert_mentions(
-        &env.wait_summary("worker", "Ready", "False", "TargetConflict").await,
-        &["ScaledObject worker"],
-    );
     env.shell(&marked("leave-keda")[0]).await;
+    let restored = env.shell("kubectl get scaledobject worker -o jsonpath={.spec}").await;
+    assert_mentions(&restored, &["fallback", "idleReplicaCount"]);
     redis.fill(&env, 0, "jobs", 80).await;
     wait(8).await;
 }
@@ -155,10 +153,10 @@ async fn r22_keda_serves_a_cron_trigger_and_a_formula_and_a_sleeping_target_wake
         format!("{minute} {hour} * * *")
     });
     let cron = json!({"type": "cron", "metadata": {"timezone": "Asia/Kathmandu", "start": start, "end": end, "desiredReplicas": "3"}});
-    scaled_by_keda(&env, "office", &json!({"triggers": [redis.trigger(), cron]})).await;
+    scaled_by_keda(&env, "create", "office", &json!({"triggers": [redis.trigger(), cron]})).await;
     let modifiers = json!({"formula": "jobs * 2", "target": "10", "activationTarget": "8"});
     let fields = json!({"triggers": [redis.trigger()], "advanced": {"scalingModifiers": modifiers}});
-    scaled_by_keda(&env, "doubled", &fields).await;
+    scaled_by_keda(&env, "create", "doubled", &fields).await;
     env.wait_wanted("Deployment", "office", 3).await;
     env.wait_wanted("Deployment", "doubled", 0).await;
 
@@ -181,4 +179,40 @@ async fn r22_keda_serves_a_cron_trigger_and_a_formula_and_a_sleeping_target_wake
     env.wait_summary_mentions("office", &["holding at 3", "cannot be read"])
         .await;
     env.wait_summary_mentions("doubled", &["work would go unnoticed"]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn r22_converted_objects_pass_client_side_and_server_side_apply() {
+    let (env, _keda, redis) = start().await;
+    redis.fill(&env, 0, "jobs", 30).await;
+    let fallback = json!({"failureThreshold": 39, "replicas": 9});
+    let fields =
+        json!({"minReplicaCount": 1, "idleReplicaCount": 0, "fallback": fallback, "triggers": [redis.trigger()]});
+    let _operator = env.operator().await;
+    for (name, before, after) in [
+        ("client", "apply", "apply"),
+        ("both", "apply", "apply --server-side"),
+        (
+            "server",
+            "apply --server-side --field-manager=flux",
+            "apply --server-side --field-manager=flux",
+        ),
+    ] {
+        scaled_by_keda(&env, before, name, &fields).await;
+        env.wait_wanted("Deployment", name, 3).await;
+        let (_, output, warnings) = as_admin(&env, &format!("convert --keep-keda so/{name}")).await;
+        assert!(!warnings.contains("2.18.2"), "{warnings}");
+        env.typed(&format!("{after} -f -"), &output).await.unwrap();
+        env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
+        let kept = env
+            .shell(&format!("kubectl get scaledobject {name} -o jsonpath={{.spec}}"))
+            .await;
+        assert!(
+            !kept.contains("fallback") && !kept.contains("idleReplicaCount"),
+            "{name}: {kept}"
+        );
+    }
+    // The guide's health check for Argo CD relies on this condition.
+    env.shell("kubectl wait --for=condition=Ready scaledobject --all").await;
 }

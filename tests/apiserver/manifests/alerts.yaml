@@ -122,6 +122,19 @@ tests:
       exp_annotations:
         summary: 'shop/web does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
+- name: an autoscaler is Ready without a usable metric
+  interval: 1m
+  input_series:
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="True",reason="NoUsableMetric"}
+    values: '1x20'
+  alert_rule_test:
+  - alertname: MetricAutoscalerNotReady
+    eval_time: 16m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: web}
+      exp_annotations:
+        summary: 'shop/web does not scale; kubectl describe shows why.'
+        runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: the check for conflicting autoscalers never completes
   interval: 1m
   input_series:

@@ -58,7 +58,7 @@ impl Difference {
             Self::SpecReplicas => "averageValue target, status.replicas is not spec.replicas (R7)",
             Self::NegativeIsNoLoad => "averageValue target, the load is negative (R6)",
             Self::DoubtfulReadings => "a reading is stale or partial (R1 to R3)",
-            Self::GapsAreRemembered => "a reading failed for more than two intervals within the window (R11, R14)",
+            Self::GapsAreRemembered => "a reading failed within the window (R11, R14)",
             Self::OneSidedStart => "younger than the scaleUp window (K19)",
             Self::Runs => "a recommendation is a tenth of a window too old (R13)",
             Self::OnePath => "without behavior (K14, K17)",

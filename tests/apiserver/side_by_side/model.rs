@@ -61,7 +61,7 @@ impl<'a> Model<'a> {
     pub(crate) fn proposal(&self, evaluation: &Evaluation, pods: &Pods) -> Option<i64> {
         match self.propose(evaluation, pods).0 {
             Proposed::Count { count, .. } => Some(count.max(0)),
-            Proposed::Nothing => None,
+            Proposed::Nothing(_) => None,
         }
     }
 
@@ -98,11 +98,11 @@ impl<'a> Model<'a> {
         let (proposed, blocking) = self.propose(evaluation, pods);
         let lasts = self.lasts(&blocking, evaluation.at);
         match proposed {
-            Proposed::Nothing => {
+            Proposed::Nothing(readable) => {
                 if self.has(Difference::GapsAreRemembered) && lasts {
                     self.downs.push((spec, evaluation.at));
                 } else if self.has(Difference::GapsAreRemembered) && blocking.contains(&true) {
-                    self.extend_recommendation(evaluation.at);
+                    self.extend_recommendation(readable, evaluation.at);
                 }
                 base
             }
@@ -112,7 +112,7 @@ impl<'a> Model<'a> {
                 let size = self.normalize(count.max(0), blocked, spec, base, evaluation.at);
                 if is_forgiven {
                     self.downs.truncate(remembered);
-                    self.extend_recommendation(evaluation.at);
+                    self.extend_recommendation(Some(count), evaluation.at);
                 }
                 if count < spec && self.lags(evaluation) {
                     size.max(base)
@@ -123,13 +123,13 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Returns whether a metric has blocked scale-down for more than two intervals, which is two seconds here.
+    /// Returns whether a metric has blocked scale-down for two minutes.
     fn lasts(&mut self, blocking: &[bool], now: Timestamp) -> bool {
         self.blocking.resize(blocking.len(), None);
         for (since, is_blocking) in self.blocking.iter_mut().zip(blocking) {
             *since = is_blocking.then(|| since.unwrap_or(now));
         }
-        let brief = SignedDuration::from_millis(2_001);
+        let brief = SignedDuration::from_mins(2);
         self.blocking
             .iter()
             .flatten()
@@ -137,8 +137,8 @@ impl<'a> Model<'a> {
     }
 
     /// Extends the previous recommendation across a brief metric failure. With `Runs`, extends the highest one of its
-    /// run.
-    fn extend_recommendation(&mut self, now: Timestamp) {
+    /// run. The count of the `readable` metrics can raise it.
+    fn extend_recommendation(&mut self, readable: Option<i64>, now: Timestamp) {
         let Some((last, at)) = self.downs.last().copied() else {
             return;
         };
@@ -146,7 +146,7 @@ impl<'a> Model<'a> {
         let is_in_run = |other: Timestamp| self.has(Difference::Runs) && at.duration_since(other) <= run;
         let in_run = self.downs.iter().filter(|(_, other)| is_in_run(*other));
         let highest = in_run.map(|(count, _)| *count).max();
-        self.downs.push((highest.unwrap_or(last), now));
+        self.downs.push((highest.max(readable).unwrap_or(last), now));
     }
 
     /// Records the initial replica count and external replica changes.

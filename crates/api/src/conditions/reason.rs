@@ -55,6 +55,10 @@ pub const EVENTS: &[(&str, &str)] = &[
         "the reason of Ready",
         "The status or the reason of Ready has changed. The event is Normal if the status is True, otherwise Warning.",
     ),
+    (
+        "the reason of ScalingActive",
+        "No metric is usable, and readyPolicy is IgnoreMetrics. Always a Warning.",
+    ),
     (FAILED_UPDATE_SCALE, "The operator could not write the replicas."),
     (
         OPERATION_BEGUN,
@@ -94,7 +98,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SCALE_DOWN_BLOCKED_BY_METRIC,
-        "A metric blocks scaling down, and other metrics can be read. If none can be read, the event for Ready reports that instead.",
+        "A metric blocks scaling down, and other metrics can be read. If none can be read, the event for Ready or ScalingActive reports that instead.",
     ),
     (
         SCALE_DOWN_LIMITED_BY_METRIC,
@@ -110,7 +114,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         REPLICAS_RESET,
-        "A tool has changed the replica count while it wrote the whole workload. The operator goes on scaling. Always a Warning.",
+        "A tool has changed the replica count while it wrote the whole workload, or has reverted two changes within ten minutes. The operator goes on scaling. Always a Warning.",
     ),
     (
         INVALID_ANNOTATION,
@@ -246,9 +250,9 @@ reasons! {
     SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
         "Check the up series of the target's pods. If some pods have no data on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
-    /// or down.
-    NO_USABLE_METRIC = "NoUsableMetric", LIMITED,
-        "Fix the metrics. `Ready` says what is wrong with them. To guarantee a minimum replica count \
+    /// or down. `Ready` has this reason only with readyPolicy: IgnoreMetrics.
+    NO_USABLE_METRIC = "NoUsableMetric", &[(ScalingLimited, True), (Ready, True)],
+        "Fix the metrics. status.summary says what is wrong with them. To guarantee a minimum replica count \
          meanwhile, set spec.fallback.";
     /// A metric's data had a gap. The value is too low while the range of the query, such as `[5m]`, still includes the
     /// gap. During that time the target does not scale down.
@@ -256,7 +260,8 @@ reasons! {
     /// The range of a perPod query still includes time before the last scale-down. So the result does not yet show the
     /// load that the remaining pods took over. Until it does, the target does not scale down again. The operator also
     /// waits after another writer has changed the replica count in either direction. Or new pods have no samples yet,
-    /// in the first minute after a scale-up.
+    /// in the first minute after a scale-up. Or the range of a latency query still includes time before the last
+    /// scale-up, and the samples since then do not call for another.
     AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime, or for the next scrape.";
     /// The cooldown after the last change has not passed.
     COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";
@@ -264,7 +269,7 @@ reasons! {
     /// neither.
     ROLLOUT_IN_PROGRESS = "RolloutInProgress", &[(ScalingLimited, True), (MembershipStable, False)],
         "Wait until the rollout ends. If it is stuck, fix it: see kubectl rollout status.";
-    /// Some replicas are still starting. They may be enough for the load, so the next scale-up waits for them.
+    /// Some replicas are new or not Ready. They may be enough for the load, so the next scale-up waits for them.
     AWAITING_REPLICAS = "AwaitingReplicas", LIMITED,
         "Wait until the replicas are Ready. If they do not become Ready, kubectl describe pod shows why.";
     /// The clocks of the operator and of the API server differ by more than one interval, and by more than 5
@@ -278,7 +283,7 @@ reasons! {
         "Wait for one stabilization window. If the message names a gap, wait as long as the range of the query: 5 \
          minutes for `[5m]`. If this recurs after each restart, the operator is not shutting down cleanly: see its log.";
     /// No metric could be read for fallback.afterSeconds, so the operator keeps at least fallback.minReplicas replicas.
-    FALLBACK_ACTIVE = "FallbackActive", LIMITED, "Fix the metrics. `Ready` says what is wrong with them.";
+    FALLBACK_ACTIVE = "FallbackActive", LIMITED, "Fix the metrics. status.summary says what is wrong with them.";
 
     // The autoscaler or its target has a problem.
 

@@ -30,7 +30,7 @@ pub struct Queue {
     /// A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the
     /// scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
     ///
-    /// Example: `avg_over_time(sum(redis_key_size{key="unacked"})[2m:15s])`
+    /// Example: `avg_over_time(sum(rq_jobs{status="started"})[2m:15s])`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub running: Option<String>,

@@ -138,6 +138,21 @@ pub struct Spec {
     /// that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: no client is moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<Rebalance>,
+    /// Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for that condition, so set
+    /// IgnoreMetrics if the autoscaler is part of an application's release. A Prometheus outage, or a new service
+    /// without series, then does not fail the release. Scaling is the same with both values. Default RequireMetrics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ready_policy: Option<ReadyPolicy>,
+}
+
+/// Whether the `Ready` condition requires a usable metric.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReadyPolicy {
+    /// `Ready` is False while no metric is usable.
+    RequireMetrics,
+    /// `Ready` stays True while no metric is usable, and `ScalingActive` has the cause.
+    IgnoreMetrics,
 }
 
 /// Whether the operator leaves a target alone whose owner has set its replica count.

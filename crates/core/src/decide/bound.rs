@@ -52,6 +52,22 @@ impl Pipeline<'_> {
         })
     }
 
+    /// Returns the recommendation if only schedules set the count. It is 0, so that the count falls to the minimum that
+    /// applies now. But a malformed schedule might ask for the current count (R32).
+    pub(super) fn propose_without_metrics(&mut self) -> Replicas {
+        let Some(mut bound) = self.details.scheduled.while_malformed.clone() else {
+            return Replicas::ZERO;
+        };
+        bound.replicas = self.base;
+        self.trail.findings.push(Finding {
+            metric: None,
+            cause: Cause::Schedule(bound),
+            since: None,
+            limit: None,
+        });
+        self.base
+    }
+
     /// Decides for a target that has more replicas than a scheduled maximum allows. The decision does not depend on
     /// metrics, so it needs no probe, and no stabilization window, cooldown or data check delays it.
     pub(super) fn scale_down_to_schedule(mut self, max: Replicas) -> Decision {

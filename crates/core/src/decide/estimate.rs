@@ -1,15 +1,10 @@
 //! Estimates the load of pods that are missing from a total. Each counts as one fully loaded replica, as in the HPA
 //! (R2).
 
-use jiff::SignedDuration;
-
 use super::Pipeline;
+use super::remember::WINDOW_DELAY;
 use crate::Replicas;
 use crate::decision::{Part, Rescale};
-
-/// The time for which pods must lack data before their estimated load is recorded in the stabilization window. The
-/// delay is longer than a new pod's wait for its first scrape.
-const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 
 /// The lowest replica counts that a scale-down may reach, given the estimated load of pods without data. Neither is
 /// above the current count.

@@ -4,6 +4,8 @@ use std::cmp::Ordering;
 
 use super::Pipeline;
 use crate::decision::{Basis, Proposal};
+use crate::finding::queue_load;
+use crate::queue::{NAME as QUEUE, QueueLoad};
 use crate::ratio::Ratio;
 use crate::{Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
 
@@ -54,7 +56,7 @@ impl Pipeline<'_> {
     ///   not cause a scale-down.
     /// - `value` (R8) multiplies the ratio by the Ready replicas to scale up. Otherwise every evaluation would multiply
     ///   the count again while pods start. To scale down, it multiplies by `spec.replicas`.
-    fn propose(&self, metric: &MetricPolicy, target: Target, load: Quantity) -> Proposal {
+    pub(super) fn propose(&self, metric: &MetricPolicy, target: Target, load: Quantity) -> Proposal {
         let load = load.or_zero_if_negative();
         let total = Ratio::new(load, target.amount());
         let (ratio, compared) = match target.kind() {
@@ -64,7 +66,14 @@ impl Pipeline<'_> {
                 (total.per(self.current), load.shared_by(self.current))
             }
         };
-        let (down, up) = (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance);
+        let down = self.policy.scale_down.tolerance;
+        let mut up = self.policy.scale_up.tolerance;
+        if self
+            .queue_of(metric)
+            .is_some_and(|queue| queue.is_blocked() && !queue.policy.has_own_tolerance)
+        {
+            up = Quantity::ZERO;
+        }
         let (replicas, basis) = if ratio.is_within(down, up) {
             (self.current, Basis::WithinTolerance)
         } else {
@@ -86,6 +95,14 @@ impl Pipeline<'_> {
             compared,
             basis,
         }
+    }
+
+    /// Returns the load of `spec.queue`, if `metric` is its metric.
+    pub(super) fn queue_of(&self, metric: &MetricPolicy) -> Option<&QueueLoad> {
+        if metric.name != QUEUE {
+            return None;
+        }
+        queue_load(&self.details.findings)
     }
 
     /// Returns the scale-up proposal for a target value of type `value`. It is the ratio times the Ready replicas, plus

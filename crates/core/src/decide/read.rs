@@ -63,10 +63,9 @@ impl Pipeline<'_> {
 
     pub(super) fn read_and_merge(&mut self) -> Merged {
         if self.policy.metrics.is_empty() {
-            // Only schedules set the count, so it must fall to the minimum that applies now (R32).
             self.forget_metrics();
             return Merged {
-                proposal: Some(Replicas::ZERO),
+                proposal: Some(self.propose_without_metrics()),
                 may_scale_down: true,
             };
         }
@@ -78,11 +77,20 @@ impl Pipeline<'_> {
         self.history.not_fresh_since.retain(|name, _| names(name));
         self.history.gaps.retain(|name, _| names(name));
 
-        let proposals = steps.iter().enumerate();
-        let best = proposals
-            .filter_map(|(index, step)| Some((index, self.with_forecast(step)?)))
-            // On a tie, the first metric in the spec wins.
-            .reduce(|best, next| if next.1 > best.1 { next } else { best });
+        let mut best = None;
+        for (index, step) in steps.iter().enumerate() {
+            let Some(proposal) = self.with_forecast(step) else {
+                continue;
+            };
+            // On a tie, the first metric in the spec wins, unless the summary of a later one explains more.
+            let is_latency =
+                |it: &Finding| it.is_about(&step.metric) && matches!(it.cause, Cause::OutdatedLatency { .. });
+            let explains_more =
+                self.queue_of(&self.policy.metrics[index]).is_some() || self.trail.findings.iter().any(is_latency);
+            if best.is_none_or(|(_, most)| proposal > most || proposal == most && explains_more) {
+                best = Some((index, proposal));
+            }
+        }
         let blocker = steps.iter().find_map(blocker_of);
         let counted = steps.iter().any(|step| step.part != Part::Ignored);
         self.trail.metrics = steps;
@@ -143,7 +151,9 @@ impl Pipeline<'_> {
             }
             (Some(target), Some(load)) if self.history.sleep.is_asleep() => Some(propose_from_zero(target, load)),
             (Some(target), Some(load)) => {
-                Some(proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading)))
+                let proposal = proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading));
+                self.drop_ineffective_corrections(metric, target, load, proposal.replicas);
+                Some(self.limit_latency(metric, target, proposal))
             }
             (None, _) | (_, None) => None,
         };

@@ -1,11 +1,17 @@
 //! Records an evaluation in the history. This happens before the history is used to limit the recommendation (R13 to
 //! R16).
 
+use jiff::{SignedDuration, Timestamp};
+
 use super::Pipeline;
 use super::read::Merged;
-use crate::decision::{MetricStep, Rescale};
+use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
 use crate::{Change, ChangeCause, Replicas, Standing};
+
+/// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
+/// a new pod's wait for its first scrape, and than the replacement of a scrape target.
+pub(super) const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 
 impl Pipeline<'_> {
     /// Detects three events: an external change of the replica count, the start of active scaling, and lost history.
@@ -91,7 +97,14 @@ impl Pipeline<'_> {
                 .shrink
                 .record(held, self.now, self.policy.scale_down.window);
         } else {
-            self.history.shrink.extend_open_to(self.now);
+            let shrink = &mut self.history.shrink;
+            shrink.extend_open_to(self.now);
+            // The remaining data can show that the load has risen.
+            if let Asked::Merged { proposal, .. } = self.trail.asked
+                && shrink.as_slice().last().is_none_or(|open| open.max < proposal)
+            {
+                shrink.record(proposal, self.now, self.policy.scale_down.window);
+            }
         }
         if may_scale_down || wanted > self.current {
             self.history
@@ -107,6 +120,11 @@ impl Pipeline<'_> {
         let steps = self.trail.metrics.iter();
         let mut since = steps.filter_map(MetricStep::blocks_since).peekable();
         let is_known = self.history.uncertain_since.is_none() && since.peek().is_some();
-        is_known && since.all(|since| since > self.brief_gap_cutoff())
+        is_known && since.all(|since| self.is_brief(since))
+    }
+
+    /// Returns whether a loss of data that began at `since` is too short to restart a window or the idle timer.
+    pub(super) fn is_brief(&self, since: Timestamp) -> bool {
+        self.now.duration_since(since) < WINDOW_DELAY || since > self.brief_gap_cutoff()
     }
 }

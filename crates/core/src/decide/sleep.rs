@@ -33,7 +33,7 @@ impl Pipeline<'_> {
     pub(super) fn is_scaled_to_zero(&self) -> bool {
         let is_new = self.history.last_replicas.is_none();
         let may_sleep = self.policy.bounds.sleeps_after().is_some() || self.details.scheduled.is_off();
-        self.history.sleep.is_asleep() || is_new && may_sleep
+        self.history.sleep.is_asleep() || is_new && may_sleep || self.details.scheduled.may_be_restored(&self.history)
     }
 
     /// Decides for a target that is scaled to zero.
@@ -136,7 +136,7 @@ impl Pipeline<'_> {
         let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));
         Some(match step.blocks_since().or(estimated_since) {
             _ if load > above || expects_work || self.is_infinite(metric) => Work::Some,
-            Some(since) if since > self.brief_gap_cutoff() => Work::BrieflyUnknown,
+            Some(since) if self.is_brief(since) => Work::BrieflyUnknown,
             Some(_) => Work::Unknown,
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
                 Work::MayBeAbsent(metric.name.clone())

@@ -6,6 +6,7 @@ mod findings;
 mod fixtures;
 mod history;
 mod interruptions;
+mod latency;
 mod limits;
 mod metrics;
 mod pace;

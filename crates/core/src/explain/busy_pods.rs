@@ -39,12 +39,11 @@ pub fn busy_pods_removed(removal: &Removal) -> Option<String> {
     })
 }
 
-/// Returns the clauses about `spec.busyPods` for the summary.
-pub(super) fn clauses(decision: &Decision) -> impl Iterator<Item = String> {
-    let removal = decision.trail.removal.as_ref();
-    let predicted = removal.filter(|removal| removal.is_dry_run && !removal.may_go.is_empty());
-    let predicted = predicted.map(|removal| format!("the pods to remove are {}", list(removal.may_go.clone())));
-    predicted.into_iter().chain(pod_delay(decision))
+/// Names the pods that a dry run would remove.
+pub(super) fn predicted_removal(decision: &Decision) -> Option<String> {
+    let removal = decision.trail.removal.as_ref()?;
+    (removal.is_dry_run && !removal.may_go.is_empty())
+        .then(|| format!("the pods to remove are {}", list(removal.may_go.clone())))
 }
 
 fn busy(pods: &[&(String, Activity)]) -> String {

@@ -1,7 +1,7 @@
 //! The message of each [`Cause`]: what a data check found, when the problem ends, and what the user can do.
 
 use super::readings::why_failed;
-use super::{span, time};
+use super::{decimal, span, time};
 use crate::{Cause, Finding, Replicas};
 
 /// The maximum length of a selector in a message. A selector can be as long as a query, and the message must fit into
@@ -152,6 +152,21 @@ pub fn cause(cause: &Cause) -> String {
             empty result means no load"
             .to_owned(),
         Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),
+        Cause::OutdatedLatency { recent, may_step } => match recent {
+            Some(recent) => format!(
+                "since the last scale-up's pods became Ready, the result is {}",
+                decimal(*recent)
+            ),
+            None if *may_step => {
+                "the query has no result for the time since the last scale-up, so it may scale up only once in each range"
+                    .to_owned()
+            }
+            None => "the next scale-up waits for samples taken after the new pods become Ready".to_owned(),
+        },
+        Cause::TooManyRunning { slots } => format!(
+            "queue.running is above the {slots} jobs that maxReplicas can run: check jobsPerReplica, and that the query \
+             counts each job of these workers once"
+        ),
     }
 }
 

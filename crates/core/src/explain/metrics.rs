@@ -3,30 +3,36 @@
 use jiff::Timestamp;
 
 use super::readings::{partial, reading};
-use super::{causes, planned, put, queue, time};
+use super::{causes, decimal, planned, put, queue, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::{GROWTH_SETTLE, Source};
 use crate::queue::{QueueLoad, QueuePart};
-use crate::{Cause, Decision, Evidence, PartialCause, Quantity, Reading, Replicas, Target, TargetKind};
+use crate::{Cause, Decision, PartialCause, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// Describes one metric, such as "metric publish-rate: 173 per replica, target 100, recommends 6".
 pub fn metric(step: &MetricStep) -> String {
-    described(step, None, "")
+    described(step, None, "", false)
 }
 
 /// Describes a metric. If the data checks have `findings` for it, these replace the less specific cause that its
-/// reading gives.
-fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str) -> String {
+/// reading gives. During a scale-up, it omits what only concerns scaling down.
+fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants_scale_up: bool) -> String {
     let name = &step.metric;
     let mut text = match (step.target.zip(step.proposal), queue) {
         (Some((target, proposal)), None) => format!("metric {name}: {}", proposed(step, target, proposal)),
         (None, None) => format!("metric {name}: {}", reading_of(step)),
+        (Some(_), Some(load)) if load.holds_batch() => format!(
+            "{name}: {}; the workers stay until the backlog is less than a minute of work",
+            queue::load(load)
+        ),
         (Some((_, proposal)), Some(load)) => format!("{name}: {}; {}", queue::load(load), verdict(proposal)),
         (None, Some(_)) => format!("{}: {}", QueuePart::Waiting.name(), reading_of(step)),
     };
-    if step.proposal.is_some() && (findings.is_empty() || is_warned(&step.reading)) {
-        text.push_str(&caveat(&step.reading));
+    if let (Some(_), Reading::Partial { cause, .. }) = (step.proposal, &step.reading)
+        && (findings.is_empty() && !wants_scale_up || is_warned(&step.reading))
+    {
+        put(&mut text, format_args!(", but {}", partial(cause)));
     }
     if let Some(counts) = step.pods {
         text.push_str(&pods(counts, source(step)));
@@ -34,7 +40,11 @@ fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str) -> St
     match step.part {
         Part::Counts | Part::AssumedZero => {}
         Part::Ignored => text.push_str(", ignored (whenMissing: Ignore)"),
-        Part::BlocksShrink { since } => text.push_str(&blocks(since)),
+        Part::BlocksShrink { since } => {
+            if !wants_scale_up {
+                text.push_str(&blocks(since));
+            }
+        }
     }
     text + findings
 }
@@ -67,7 +77,7 @@ fn findings(decision: &Decision, step: &MetricStep) -> String {
 pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     let findings = findings(decision, step);
     if let Some(load) = decision.queue_of(step) {
-        return described(step, Some(load), &findings);
+        return described(step, Some(load), &findings, decision.wants_scale_up());
     }
     match step.reading.value() {
         Some(value) if !findings.is_empty() && !is_warned(&step.reading) => format!("{value}{findings}"),
@@ -89,7 +99,12 @@ pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     let text = if decision.is_asleep() {
         metric_at_zero(decision, step)
     } else {
-        described(step, decision.queue_of(step), &findings(decision, step))
+        described(
+            step,
+            decision.queue_of(step),
+            &findings(decision, step),
+            decision.wants_scale_up(),
+        )
     };
     join([text].into_iter().chain(planned::forecast_of(decision, &step.metric)))
 }
@@ -108,8 +123,11 @@ pub fn metrics(decision: &Decision) -> String {
     }
 }
 
-/// Describes the metrics that block scaling down, if there are any.
+/// Describes the metrics that block scaling down, if there are any and the target is not scaling up.
 pub fn blocking(decision: &Decision) -> Option<String> {
+    if decision.wants_scale_up() {
+        return None;
+    }
     let blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
     let text = join(blocking.map(|step| metric_of(decision, step)));
     (!text.is_empty()).then_some(text)
@@ -203,9 +221,8 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
 
 /// Formats like [`amount`], but writes 0.667 for 666.667m. CPU keeps its millicores.
 fn in_prose(target: Target, value: Quantity) -> String {
-    let is_fraction = (Quantity::from_millis(10)..Quantity::from_units(1)).contains(&value);
-    if is_fraction && target.source() != Source::Resource {
-        return ((value.as_f64() * 1_000.0).round() / 1_000.0).to_string();
+    if value < Quantity::from_units(1) && target.source() != Source::Resource {
+        return decimal(value);
     }
     amount(target, value)
 }
@@ -214,24 +231,12 @@ fn verdict(proposal: Proposal) -> String {
     match proposal.basis {
         Basis::WithinTolerance => "within tolerance".to_owned(),
         Basis::AboveTarget | Basis::BelowTarget => format!("recommends {}", proposal.replicas),
-        Basis::AwaitsReplicas => "waiting for replicas that are still starting".to_owned(),
+        Basis::AwaitsReplicas => "waiting for replicas that are new or not Ready".to_owned(),
     }
 }
 
-/// Returns a caveat about a reading's value, or an empty string if there is none.
-fn caveat(reading: &Reading) -> String {
-    match reading {
-        Reading::Partial { cause, .. } => format!(", but {}", partial(cause)),
-        Reading::Fresh {
-            evidence: Evidence::Lingering { .. },
-            ..
-        } => " (some of its series have just ended)".to_owned(),
-        _ => String::new(),
-    }
-}
-
-/// Describes how many pods were measured, such as ", 3 of 5 pods measured (2 starting)". Returns an empty string if all
-/// were measured.
+/// Describes how many pods were measured, such as ", 3 of 5 pods measured (2 without a series)".
+/// Returns an empty string if all were measured.
 fn pods(counts: PodCounts, source: Source) -> String {
     let PodCounts {
         measured,
@@ -244,8 +249,7 @@ fn pods(counts: PodCounts, source: Source) -> String {
         return String::new();
     }
     let rest = [
-        (unready, "starting"),
-        (young, "too new to count in full"),
+        (unready + young, "new or not Ready"),
         (
             missing,
             if source == Source::Query {

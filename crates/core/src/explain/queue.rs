@@ -5,9 +5,9 @@ use crate::queue::QueueLoad;
 
 const ONE: Quantity = Quantity::from_units(1);
 
-/// Describes the jobs and their slots, such as "12 jobs run and 600 wait; at 0.4 s each, 16 slots clear them in 60 s".
+/// Describes the jobs and their slots, such as "12 jobs run and 600 wait; at 0.4 s each, they need 16 slots".
 pub(super) fn load(load: &QueueLoad) -> String {
-    let (jobs, drain) = (jobs(load), load.policy.drain.get());
+    let mut jobs = jobs(load);
     if load.slots == Quantity::ZERO {
         return jobs;
     }
@@ -16,16 +16,20 @@ pub(super) fn load(load: &QueueLoad) -> String {
     {
         return format!("{jobs}, but {} per second", counted(completed, "ends", "end"));
     }
+    if load.has_no_progress() {
+        jobs.push_str(", and no job has ended recently");
+    }
     let Some(seconds) = load.job_seconds else {
         return format!("{jobs}; their duration is unknown, so each gets a slot");
     };
-    let each = number(seconds);
-    if seconds >= Quantity::from_units(drain.into()) {
+    let assumed = if load.is_duration_assumed { "an assumed " } else { "" };
+    let each = format!("{assumed}{}", number(seconds));
+    if seconds >= Quantity::from_units(load.policy.drain.get().into()) {
         let slots = number(load.slots);
         return format!("{jobs}; at {each} s each, longer than drainSeconds, each needs its own slot ({slots} in all)");
     }
-    let slots = counted(load.slots, "slot clears", "slots clear");
-    format!("{jobs}; at {each} s each, {slots} them in {drain} s")
+    let slots = counted(load.slots, "slot", "slots");
+    format!("{jobs}; at {each} s each, they need {slots}")
 }
 
 /// Describes the load of a target that stays at zero replicas.

@@ -5,6 +5,9 @@ use crate::{Quantity, Seconds};
 /// The name of the queue's metric.
 pub const NAME: &str = "queue";
 
+/// The jobs without a slot are a batch if the present slots need more than this many seconds for them.
+const BATCH_SECONDS: f64 = 60.0;
+
 /// One query of `spec.queue`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -58,6 +61,8 @@ pub struct QueuePolicy {
     pub job_seconds: Option<Quantity>,
     /// The number of waiting jobs above which they count as work.
     pub activation: Quantity,
+    /// Whether the user has set `behavior.scaleUp.tolerance`, which then always applies.
+    pub has_own_tolerance: bool,
 }
 
 /// The jobs of a queue, and the slots that they need. A number is `None` if its query is unset or unusable.
@@ -80,4 +85,42 @@ pub struct QueueLoad {
     pub busy: Option<Quantity>,
     /// The number of jobs that must run at once.
     pub slots: Quantity,
+    /// Whether `job_seconds` is the configured duration.
+    pub(crate) is_duration_assumed: bool,
+    /// The slots of the current replicas.
+    pub(crate) present_slots: Quantity,
+    /// The value that the metric would have without the corrections of the probes.
+    pub(crate) uncorrected_slots: Quantity,
+}
+
+impl QueueLoad {
+    /// Returns whether the workers have jobs, and `completed` is 0.
+    pub(crate) fn has_no_progress(&self) -> bool {
+        let has_jobs = self.running.max(self.waiting) > Some(Quantity::ZERO);
+        has_jobs && self.present_slots > Quantity::ZERO && self.completed == Some(Quantity::ZERO)
+    }
+
+    /// Returns whether jobs wait because every slot has a job that does not end.
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.has_no_progress() && self.running >= Some(self.present_slots) && self.waiting > Some(Quantity::ZERO)
+    }
+
+    /// Returns whether a batch keeps more slots than the formula gives. Otherwise each evaluation would allow the rest
+    /// of the batch a whole new `drain`.
+    pub(crate) fn holds_batch(&self) -> bool {
+        let number = |amount: Option<Quantity>| amount.unwrap_or_default().as_f64();
+        let present = self.present_slots.as_f64();
+        let without_slot = number(self.waiting) + number(self.running) - present;
+        let is_batch = without_slot * number(self.job_seconds) > BATCH_SECONDS * present;
+        is_batch && Quantity::ZERO < self.slots && self.slots < self.present_slots
+    }
+
+    /// Returns the value of the queue's metric.
+    pub(super) fn value(&self) -> Quantity {
+        if self.holds_batch() {
+            self.present_slots
+        } else {
+            self.slots
+        }
+    }
 }

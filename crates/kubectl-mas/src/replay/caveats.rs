@@ -102,7 +102,7 @@ fn metric_caveat(metric: &Metric) -> Option<String> {
             )
         } else if target.kind() == TargetKind::Value {
             format!(
-                "Whether metric {name} falls in proportion to the Ready replicas, as the replay assumes. A latency does not."
+                "Whether metric {name} falls in proportion to the Ready replicas, as the replay assumes. A latency does not, and the replay omits the operator's limit on its scale-ups."
             )
         } else if target.source() == Source::Memory {
             format!("Whether metric {name} spreads over more replicas, as the replay assumes. Memory often does not.")

@@ -1,5 +1,7 @@
 //! The state that an autoscaler keeps between evaluations.
 
+use std::collections::BTreeMap;
+
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, Stored};
@@ -7,6 +9,7 @@ use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
+use super::latency::LatencyState;
 use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
@@ -36,6 +39,8 @@ pub(crate) struct Memory {
     pub shortage: Option<Shortage>,
     /// The cap of `maxReplicasFrom` at the last evaluation.
     pub cap: Option<Cap>,
+    /// The state of each metric that is a latency, by name (R40).
+    pub latencies: BTreeMap<String, LatencyState>,
     /// The last read of the target, if it was denied.
     pub denied_read: Denial<()>,
     /// The last write of a replica count, if it was denied.
@@ -75,6 +80,7 @@ impl Memory {
             unconfirmed: None,
             confirmed: None,
             contender: None,
+            latencies: BTreeMap::new(),
             rollout_since: None,
             denied_read: Denial::default(),
             denied_write: Denial::default(),
@@ -90,6 +96,7 @@ impl Memory {
         self.history = when.history(Stored::Memory { text, last_replicas }, self.history.readiness.clone());
         self.history.estimated_since = estimated_since;
         self.history.sleep.since = asleep_since;
+        self.latencies.clear();
     }
 
     /// Returns whether the API server may still apply a scale write that got no response. It cannot once the target
@@ -105,6 +112,7 @@ impl Memory {
             if self.target_uid.is_some() {
                 self.history = History::default();
                 self.shortage = None;
+                self.latencies.clear();
             }
             self.target_uid = Some(uid.to_owned());
         }

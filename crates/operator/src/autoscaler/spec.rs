@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Spec};
+use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, ReadyPolicy, Spec};
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
@@ -62,6 +62,8 @@ pub(crate) struct CompiledSpec {
     pub queue: Option<Arc<QueuePolicy>>,
     /// Whether `spec.ownerCheck` is `Disabled`.
     pub ignores_owner: bool,
+    /// Whether `spec.readyPolicy` is `IgnoreMetrics`.
+    pub is_ready_without_metrics: bool,
 }
 
 /// The compiled `spec.busyPods`.
@@ -174,6 +176,7 @@ impl CompiledSpec {
             cap: cap.map(Arc::new),
             queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
+            is_ready_without_metrics: spec.ready_policy == Some(ReadyPolicy::IgnoreMetrics),
             flaws: queries().filter_map(counter_warning).collect(),
             policy,
             metrics,

@@ -349,7 +349,11 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
         return;
     }
     let is_known = history.sleep.is_asleep() || history.last_replicas == target.replicas;
-    if is_known || spec.policy.bounds.sleeps_after().is_none() && !spec.scheduled(input.now).is_off() {
+    let is_scheduled = || {
+        let scheduled = spec.scheduled(input.now);
+        scheduled.is_off() || scheduled.may_be_restored(history)
+    };
+    if is_known || spec.policy.bounds.sleeps_after().is_none() && !is_scheduled() {
         return;
     }
     let me = input.contender();

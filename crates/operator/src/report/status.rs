@@ -323,11 +323,13 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
     newest(lines)
 }
 
-/// Describes a change of the replica count by a deployment tool, if an active autoscaler has just found one (R22).
+/// Describes a change of the replica count that an active autoscaler has just found, if its writer is a deployment tool
+/// or keeps reverting the operator's changes (R22).
 pub(super) fn reset(Decided { decision, seen, .. }: &Decided) -> Option<String> {
     let change = decision.trail.foreign_change?;
-    let by = seen.target.last_set_by.as_deref()?;
-    (seen.target.is_set_with_workload && seen.mode == Mode::Active).then(|| explain::reset(change, by))
+    let is_reset = seen.target.is_set_with_workload || decision.history.changes.contention(decision.at).is_some();
+    let by = seen.target.last_set_by.as_deref().unwrap_or("another writer");
+    (is_reset && seen.mode == Mode::Active).then(|| explain::reset(change, by))
 }
 
 /// Keeps the newest lines, and clips them to the limits of the schema.

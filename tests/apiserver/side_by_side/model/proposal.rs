@@ -13,8 +13,8 @@ use crate::side_by_side::series::Sample;
 
 /// The combined recommendation of all metrics.
 pub(super) enum Proposed {
-    /// Too few metrics are readable to recommend a count.
-    Nothing,
+    /// Too few metrics are readable to recommend a count. Holds the largest count of the readable ones.
+    Nothing(Option<i64>),
     Count {
         count: i64,
         /// Whether any metric was unreadable or partial.
@@ -67,7 +67,7 @@ impl Model<'_> {
         let blocked = blocking.contains(&true);
         let proposed = match best {
             Some(count) if !blocked || count >= spec => Proposed::Count { count, blocked },
-            Some(_) | None => Proposed::Nothing,
+            Some(_) | None => Proposed::Nothing(best),
         };
         (proposed, blocking)
     }

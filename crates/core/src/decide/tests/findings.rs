@@ -217,3 +217,95 @@ fn summary_writes_a_fraction_as_a_decimal() {
     let summary = explain::summary(&decide(&policy(), &observe(3, fresh("2")), &settled(3), at(0)));
     assert!(summary.contains(" 0.667 per replica"), "{summary}");
 }
+
+#[rstest::rstest]
+#[case::one_minute_in_five(15, 60, true)]
+#[case::just_under_two_minutes(15, 120, true)]
+#[case::over_two_minutes(15, 135, false)]
+#[case::two_long_intervals(75, 225, true)]
+fn r14_target_scales_down_between_short_outages(#[case] interval: u32, #[case] outage: u32, #[case] scales_down: bool) {
+    let mut run = Run::new(windowed(), 6);
+    run.policy.interval = Seconds::new(interval);
+    run.step(0, fresh("600"));
+    for second in (1..=900 / interval).map(|count| count * interval) {
+        let is_down = second % 300 >= 300 - outage && second > interval;
+        let reading = if is_down { fresh("180").warned() } else { fresh("180") };
+        let decision = run.step(interval.into(), reading);
+        assert!(!is_down || decision.change().is_none());
+    }
+    assert_eq!(run.replicas, if scales_down { 2 } else { 6 });
+}
+
+#[test]
+fn r2a_summary_has_only_the_corrections_that_change_the_proposal() {
+    let summary = |[first, late, corrected]: [&str; 3]| {
+        let selector = || "container_cpu_usage_seconds_total".to_owned();
+        let [result, corrected] = [late, corrected].map(quantity);
+        let causes = [
+            Cause::LateSamples {
+                selector: selector(),
+                age: jiff::SignedDuration::from_secs(7),
+                result: Some(quantity(first)),
+            },
+            Cause::CountedTwice {
+                selector: selector(),
+                result,
+                corrected,
+            },
+            Cause::UnequalDelays {
+                selector: selector(),
+                result,
+                aligned: quantity(first),
+            },
+        ];
+        let details = Details {
+            findings: causes.map(|cause| Finding::new("load", cause)).into(),
+            ..Details::default()
+        };
+        let observation = observe(3, probe::without_ended(fresh(late), corrected, None));
+        explain::summary(&decide_with(
+            &windowed(),
+            &observation,
+            &details,
+            &History::default(),
+            at(0),
+        ))
+    };
+    let healthy = summary(["131", "176.742", "135"]);
+    assert!(healthy.len() <= 200, "{healthy}");
+    insta::assert_snapshot!([healthy, summary(["780", "790", "400"])].join("\n"));
+}
+
+#[test]
+fn scale_up_reports_no_blocked_scale_down() {
+    let reading = |value| Reading::Partial {
+        value: quantity(value),
+        cause: unscraped(1).findings[0].cause.to_partial(Replicas::new(4)),
+    };
+    let [up, down] =
+        ["150", "50"].map(|value| super::planned::once(&by_value(policy()), 4, reading(value), &unscraped(1)));
+    assert!(explain::blocking(&up).is_none() && explain::blocking(&down).is_some());
+    assert!(explain::summary(&up).ends_with("recommends 6"));
+}
+
+#[test]
+fn r14_load_that_rises_during_a_short_outage_enters_the_window() {
+    let mut run = Run::new(windowed(), 6);
+    run.step(0, fresh("600"));
+    run.step(60, fresh("200"));
+    run.step(180, fresh("500").warned());
+    assert_eq!(run.step(90, fresh("200")).desired.get(), 5);
+}
+
+#[test]
+fn r25_short_outage_does_not_restart_the_idle_timer() {
+    for (seconds, keeps_timer) in [(105, true), (120, false)] {
+        let mut history = idle_since(-600);
+        history.not_fresh_since.insert("load".to_owned(), at(-seconds));
+        let decision = decide(&sleeping(), &observe(1, fresh("0").warned()), &history, at(0));
+        assert_eq!(
+            (decision.desired.get(), decision.history.sleep.idle_since.is_some()),
+            (1, keeps_timer)
+        );
+    }
+}

@@ -68,8 +68,8 @@ fn r14_long_metric_failure_holds_the_current_count_for_one_window() {
     let mut run = Run::new(windowed(), 5);
     let failed = || Reading::Failed(Failure::of(FailureClass::Timeout));
     run.step(0, failed());
-    // The failure must last more than two intervals, because a brief one does not restart the window.
-    run.step(31, failed());
+    // The failure must last two minutes, because a brief one does not restart the window.
+    run.step(120, failed());
     // Wait more than a tenth of the window. Recommendations that are closer together would be stored as one `Run`.
     assert_eq!(run.step(31, fresh("100")).desired.get(), 5);
     assert_eq!(run.step(268, fresh("100")).desired.get(), 5);

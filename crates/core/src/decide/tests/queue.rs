@@ -22,11 +22,15 @@ fn decided(replicas: u32, fields: &str) -> Decision {
         would_wake: Some(true),
         ..Details::default()
     };
+    let mut cap = None;
     for (name, value) in fields.split(' ').map(|field| field.split_once('=').unwrap()) {
         let part = format!("queue.{name}");
         match (name, value) {
             ("jobSeconds", _) => settings.job_seconds = Some(quantity(value)),
             ("activationValue", _) => settings.activation = quantity(value),
+            ("drainSeconds", _) => settings.drain = Seconds::new(value.parse().unwrap()),
+            ("tolerance", _) => settings.has_own_tolerance = true,
+            ("cap", _) => cap = Some(fresh(value)),
             ("whenMissing", "Zero") => policy.metrics[0].when_missing = WhenMissing::Zero,
             ("whenMissing", _) => policy.metrics[0].when_missing = WhenMissing::Ignore,
             _ => observation.readings.push(MetricReading::one(&part, reading(value))),
@@ -38,6 +42,7 @@ fn decided(replicas: u32, fields: &str) -> Decision {
         history.sleep = Sleep::beginning(at(-60));
     }
     let mut inputs = Inputs::new(&policy, &observation, &history, at(0));
+    inputs.cap_reading = cap.as_ref();
     inputs.queue = Some(settings);
     let first = inputs.decide(&mut details, |_, _| None);
     assert_eq!(
@@ -77,6 +82,18 @@ fn reading(text: &str) -> Reading {
 #[case::arrivals_with_measured_duration(2, "waiting=600 arrivals=50 jobSeconds=0.2 jobSecondsFrom=0.4", 6)]
 #[case::idle_measurement(9, "waiting=600 arrivals=50 jobSeconds=0.2 jobSecondsFrom=NaN", 3)]
 #[case::negative_lag(9, "waiting=-12 arrivals=50 jobSeconds=0.2", 3)]
+#[case::running_jobs_count_once(2, "waiting=60 arrivals=1 jobSeconds=60", 15)]
+#[case::backlog_beside_running_jobs(2, "waiting=100 arrivals=1 jobSeconds=60", 25)]
+#[case::batch_holds(10, "waiting=18000 arrivals=0 jobSeconds=1 drainSeconds=3600", 10)]
+#[case::batch_with_doubled_data(10, "waiting=36000>18000 arrivals=0 jobSeconds=1 drainSeconds=3600", 10)]
+#[case::batch_is_capped(10, "waiting=18000 arrivals=0 jobSeconds=1 drainSeconds=3600 cap=3", 3)]
+#[case::last_minute_of_a_batch(10, "waiting=2400 arrivals=0 jobSeconds=1 drainSeconds=3600", 1)]
+#[case::long_jobs_in_their_slots_are_no_batch(10, "waiting=12 arrivals=0.02 jobSeconds=600", 3)]
+#[case::every_slot_is_blocked(10, "waiting=20 running=40 completed=0 jobSeconds=2.5", 11)]
+#[case::blocked_with_own_tolerance(10, "waiting=20 running=40 completed=0 jobSeconds=2.5 tolerance=0.1", 10)]
+#[case::jobs_end(10, "waiting=20 running=40 completed=16 jobSeconds=2.5", 10)]
+#[case::one_slot_is_free(10, "waiting=48 running=39 completed=0 jobSeconds=2.5", 10)]
+#[case::completed_is_lost(10, "waiting=20 running=40 completed=failed jobSeconds=2.5", 10)]
 #[case::within_tolerance(3, "waiting=0 running=13", 3)]
 #[case::huge_numbers(2, "waiting=100E arrivals=100E jobSeconds=86400", 100)]
 fn r39_replicas_follow_the_jobs_in_progress_and_the_backlog(#[case] from: u32, #[case] fields: &str, #[case] to: u32) {
@@ -137,6 +154,9 @@ fn r39_summary_explains_the_queue_in_jobs_and_seconds() {
         (2, "waiting=600 running=12 completed=30"),
         (2, "waiting=1234.56 arrivals=0.0123 jobSeconds=0.025"),
         (1, "waiting=1 running=1"),
+        (4, "waiting=721 running=0 completed=0 jobSeconds=2.5"),
+        (10, "waiting=18000 arrivals=0 jobSeconds=1 drainSeconds=3600"),
+        (100, "waiting=0 running=1390"),
         (1, "waiting=0 running=0 completed=0.14 jobSeconds=2.5"),
         (1, "waiting=3 arrivals=0.01 jobSeconds=300"),
         (2, "waiting=5 running=8 completed=0.02"),
@@ -158,4 +178,17 @@ fn r39_summary_explains_the_queue_in_jobs_and_seconds() {
         )
     });
     insta::assert_snapshot!(lines.join("\n"));
+}
+
+#[test]
+fn r39_workers_stay_until_a_batch_is_nearly_cleared() {
+    let (mut replicas, mut waiting, mut seconds) = (25, 5_000, 0);
+    while replicas == 25 {
+        // 100 slots finish 150 jobs of 10 s in one interval.
+        waiting -= 150;
+        seconds += 15;
+        let fields = format!("waiting={waiting} arrivals=0 jobSeconds=10 drainSeconds=600");
+        replicas = decided(replicas, &fields).desired.get();
+    }
+    assert_eq!((waiting, seconds), (650, 435));
 }

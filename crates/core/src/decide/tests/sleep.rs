@@ -90,8 +90,8 @@ fn r25_only_a_long_metric_outage_resets_the_idle_timer() {
         });
         counts(&queue(), 1, readings).iter().position(|count| *count == 0)
     };
-    assert_eq!(round_of_zero(5..6), Some(20));
-    assert_eq!(round_of_zero(5..9), Some(29));
+    assert_eq!(round_of_zero(5..13), Some(20));
+    assert_eq!(round_of_zero(5..14), Some(34));
     assert_eq!(
         round_of_zero(20..21),
         Some(21),

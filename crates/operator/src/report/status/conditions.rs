@@ -53,12 +53,12 @@ impl ConditionChange {
         let changed = |condition: &&Condition| !before.contains(condition);
         let named = |condition: &Condition| ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
         let good = |condition: &Condition, of: ConditionType| condition.status == of.good().as_str();
-        let is_ready = after
+        let ready = after
             .iter()
-            .any(|condition| named(condition) == Some(ConditionType::Ready) && good(condition, ConditionType::Ready));
+            .find(|condition| named(condition) == Some(ConditionType::Ready));
         let change = |condition: &Condition| {
             let (name, good, causes_event) = if let Some(of) = named(condition) {
-                (of.as_str(), good(condition, of), causes_event(of, condition, is_ready))
+                (of.as_str(), good(condition, of), causes_event(of, condition, ready))
             } else {
                 let of = FeatureCondition::ALL.iter().find(|of| of.as_str() == condition.type_)?;
                 let has = |status: Status| condition.status == status.as_str();
@@ -79,7 +79,7 @@ impl ConditionChange {
 /// Returns whether a change to this condition causes an event. Events are sent for any change of `Ready`, for a failed
 /// scale write, and for a metric that blocks scaling down while `Ready` is True. A successful scale write has its own
 /// event. Other limits cause none, because they vary with the load.
-fn causes_event(of: ConditionType, condition: &Condition, is_ready: bool) -> bool {
+fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Condition>) -> bool {
     match of {
         ConditionType::Ready => true,
         // The reason `NotProbed` causes no event, because it usually ends at the next membership check.
@@ -90,9 +90,11 @@ fn causes_event(of: ConditionType, condition: &Condition, is_ready: bool) -> boo
                 reason::SCALE_DOWN_BLOCKED_BY_METRIC,
                 reason::SCALE_DOWN_LIMITED_BY_METRIC,
             ];
-            is_ready && by_metric.contains(&condition.reason.as_str())
+            ready.is_some_and(|ready| ready.status == Status::True.as_str())
+                && by_metric.contains(&condition.reason.as_str())
         }
-        ConditionType::ScalingActive => false,
+        // With `readyPolicy: IgnoreMetrics`, the event of `Ready` is not a warning.
+        ConditionType::ScalingActive => ready.is_some_and(|ready| ready.reason == reason::NO_USABLE_METRIC),
         // The phases of an operation have their own events.
         ConditionType::MembershipStable => needs_attention(&condition.reason),
     }
@@ -185,6 +187,10 @@ fn ready(decided: &Decided) -> Finding {
             reason::SCALING_DISABLED,
             "the autoscaler is paused; scale the target to 1 or more to resume",
         ),
+        Some(_) if decided.seen.spec.is_ready_without_metrics => working(
+            reason::NO_USABLE_METRIC,
+            "readyPolicy is IgnoreMetrics, so the autoscaler is Ready without a usable metric; see the ScalingActive condition",
+        ),
         Some(reason) => (Status::False, reason, no_usable_metric(decided)),
         None if decided.seen.mode == Mode::DryRun => working(
             reason::DRY_RUN,
@@ -236,6 +242,9 @@ fn scaling_active(decided: &Decided) -> Finding {
     }
     let usable = usable_metrics(decision);
     if let Some(reason) = unreadable(decision) {
+        if decided.seen.spec.is_ready_without_metrics {
+            return (Status::False, reason, no_usable_metric(decided));
+        }
         return (Status::False, reason, usable);
     }
     if decided.seen.mode == Mode::DryRun {
@@ -409,20 +418,34 @@ fn other_limit(decision: &Decision) -> Finding {
     let applies = |limit: &&Limit| !(is_stabilized && limit.cause.is_bound());
     let mut limits = decision.limits().filter(applies).rev();
     let limit = limits.find_map(|limit| Some((limit_reason(limit)?, explain::limit(limit))));
-    // A metric that blocks scaling down is always reported (R4). `maxReplicas` comes first, because a shortage of
-    // replicas is more urgent.
+    // New pods wait for their first scrape, which is not worth a warning.
+    let has_new_pods = decision
+        .history
+        .changes
+        .have_replicas_come(GROWTH_SETTLE.duration(), decision.at);
+    let lacks_pods = |step: &MetricStep| {
+        decision
+            .findings(&step.metric)
+            .any(|it| it.cause.missing_pods().is_some())
+    };
+    let only_lacks_pods = decision
+        .metrics()
+        .filter(|step| step.blocks_since().is_some())
+        .all(lacks_pods);
+    // `maxReplicas` comes before a metric that blocks scaling down, because a shortage of replicas is more urgent.
     match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
             return (Status::True, reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
+        }
+        (_, Some(blocking)) if has_new_pods && only_lacks_pods => {
+            return (Status::True, reason::AWAITING_SAMPLES, blocking);
         }
         (_, Some(blocking)) => return (Status::True, reason::SCALE_DOWN_BLOCKED_BY_METRIC, blocking),
         (Some((reason, limit)), None) => return (Status::True, reason, limit),
         (None, None) => {}
     }
     if let Some(estimated) = explain::estimated(decision) {
-        // New pods wait for their first scrape, which is not worth a warning.
-        let changes = &decision.history.changes;
-        if changes.have_replicas_come(GROWTH_SETTLE.duration(), decision.at) {
+        if has_new_pods {
             return (Status::True, reason::AWAITING_SAMPLES, estimated);
         }
         return (Status::True, reason::SCALE_DOWN_LIMITED_BY_METRIC, estimated);
@@ -435,6 +458,13 @@ fn other_limit(decision: &Decision) -> Finding {
     }
     if let Some(step) = decision.metrics().find(|step| step.awaits_replicas()) {
         return (Status::True, reason::AWAITING_REPLICAS, explain::metric(step));
+    }
+    if let Some(step) = decision.limited_latency() {
+        return (
+            Status::True,
+            reason::AWAITING_SAMPLES,
+            explain::metric_of(decision, step),
+        );
     }
     (Status::False, reason::DESIRED_WITHIN_RANGE, explain::asked(decision))
 }

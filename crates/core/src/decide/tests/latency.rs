@@ -1,0 +1,101 @@
+//! Tests of a latency whose range reaches back to before the last scale-up (R40).
+
+use rstest::rstest;
+
+use super::fixtures::*;
+use super::planned::{from_zero, once, scheduled};
+use crate::history::Sleep;
+use crate::*;
+
+fn outdated(recent: Option<&str>, may_step: bool) -> Details {
+    let recent = recent.map(quantity);
+    Details {
+        findings: vec![Finding::new("load", Cause::OutdatedLatency { recent, may_step })],
+        ..Details::default()
+    }
+}
+
+#[rstest]
+#[case::no_evidence("200", None, false, 4)]
+#[case::one_step_in_each_range("200", None, true, 8)]
+#[case::relieved("200", Some("20"), true, 4)]
+#[case::within_tolerance("200", Some("105"), false, 4)]
+#[case::partly_relieved("200", Some("150"), false, 6)]
+#[case::worse("200", Some("900"), false, 8)]
+#[case::scale_down("50", Some("900"), false, 2)]
+fn r40_recent_result_only_limits_a_scale_up(
+    #[case] whole: &str,
+    #[case] recent: Option<&str>,
+    #[case] may_step: bool,
+    #[case] desired: u32,
+) {
+    let policy = by_value(windowed());
+    let decision = once(&policy, 4, fresh(whole), &outdated(recent, may_step));
+    assert_eq!(decision.desired.get(), desired);
+    let window = decision
+        .history
+        .shrink
+        .highest(at(1), policy.scale_down.window, Replicas::new(10));
+    assert_eq!(window.unwrap().0.get(), desired);
+}
+
+#[test]
+fn r40_other_metrics_and_schedules_still_scale_up() {
+    let mut policy = by_value(policy());
+    let mut details = outdated(None, false);
+    details.scheduled = scheduled(Some(5), None, 0).scheduled;
+    assert_eq!(once(&policy, 4, fresh("200"), &details).desired.get(), 5);
+
+    policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
+    let mut observation = observe(4, fresh("200"));
+    observation.readings.push(MetricReading::one("requests", fresh("600")));
+    assert_eq!(
+        decide_with(&policy, &observation, &details, &settled(4), at(0))
+            .desired
+            .get(),
+        6
+    );
+}
+
+#[test]
+fn r40_limit_applies_to_incomplete_and_doubled_data_and_during_a_rollout() {
+    let doubled = probe::without_ended(fresh("400"), quantity("200"), None);
+    for reading in [fresh("200").warned(), doubled] {
+        let mut observation = observe(4, reading);
+        observation.rollout = Some(Rollout::GenerationLags);
+        let desired = |recent| {
+            decide_with(
+                &by_value(policy()),
+                &observation,
+                &outdated(recent, false),
+                &settled(4),
+                at(0),
+            )
+            .desired
+            .get()
+        };
+        assert_eq!([None, Some("150"), Some("400")].map(desired), [4, 6, 8]);
+    }
+}
+
+#[test]
+fn r40_limit_does_not_keep_a_target_asleep() {
+    let mut history = settled(0);
+    history.sleep = Sleep::beginning(at(-60));
+    let decision = decide_with(
+        &from_zero(),
+        &observe(0, fresh("200")),
+        &outdated(None, false),
+        &history,
+        at(0),
+    );
+    assert_eq!(decision.desired.get(), 2);
+}
+
+#[test]
+fn r40_summary_names_the_evidence() {
+    let lines = [(None, false), (None, true), (Some("0.48"), false), (Some("150"), false)].map(|(recent, may_step)| {
+        explain::summary(&once(&by_value(policy()), 4, fresh("200"), &outdated(recent, may_step)))
+    });
+    insta::assert_snapshot!(lines.join("\n"));
+}

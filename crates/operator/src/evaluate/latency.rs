@@ -1,0 +1,80 @@
+//! Reads a latency for the time since the last scale-up's pods became Ready (R40).
+
+use autoscaler_core::{Cause, Decision, Finding, TargetKind};
+use futures::future::join_all;
+
+use super::observe::Seen;
+use super::query_deadline::QueryDeadline;
+use crate::autoscaler::latency::OutdatedRange;
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::spec::QueryMetric;
+use crate::context::Context;
+
+/// Returns the latencies that may recommend a scale-up, and whose range is outdated.
+pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a QueryMetric, OutdatedRange)> {
+    let mut outdated = Vec::new();
+    let observed = &seen.observation;
+    // Without a Ready count, R8 already keeps scale-ups a range apart.
+    let Some(ready) = observed.ready else { return outdated };
+    let unready = observed.replicas.get().saturating_sub(ready.get());
+    let mut scaled_at = memory.history.changes.last_growth();
+    // The history lacks another writer's scale-up until the decision records it.
+    if memory
+        .history
+        .last_replicas
+        .is_some_and(|last| last < observed.replicas)
+    {
+        scaled_at = Some(seen.now);
+    }
+    let mut known = std::mem::take(&mut memory.latencies);
+    for (policy, read) in seen.spec.policy.metrics.iter().zip(&observed.readings) {
+        if let Some(target) = policy.target.filter(|target| target.kind() == TargetKind::Value)
+            && let Some(metric) = seen.spec.query(&policy.name).filter(|metric| metric.checks.is_checked)
+            && let Some(range) = metric.query.plan().ok().and_then(|plan| plan.latency_range)
+        {
+            let mut state = known.remove(&policy.name).unwrap_or_default();
+            if let Some(found) = state.observe(scaled_at, unready, range, seen.now)
+                && let Some(value) = read.reading.value()
+                // A correction for late samples can raise the value.
+                && (value > target.amount() || memory.history.has_late_samples)
+            {
+                outdated.push((metric, found));
+            }
+            memory.latencies.insert(policy.name.clone(), state);
+        }
+    }
+    outdated
+}
+
+/// Returns a finding for each of these latencies, with its result since the pods became Ready.
+pub(crate) async fn read_recent(
+    context: &Context,
+    seen: &Seen,
+    outdated: Vec<(&QueryMetric, OutdatedRange)>,
+) -> Vec<Finding> {
+    let deadline = QueryDeadline::begin(context, seen.spec.interval).deadline;
+    let mut reads = Vec::new();
+    for (metric, OutdatedRange { ready_for, may_step }) in outdated {
+        reads.push(async move {
+            let mut recent = None;
+            if let (Some(period), Ok(prometheus)) = (ready_for, seen.sources.client(&metric.source)) {
+                recent = prometheus
+                    .recent_latency(&metric.query, period.unsigned_abs(), deadline)
+                    .await;
+            }
+            Finding::new(&metric.name, Cause::OutdatedLatency { recent, may_step })
+        });
+    }
+    join_all(reads).await
+}
+
+/// Records which latencies recommend a scale-up, so that the next evaluation knows whether they have caused one.
+pub(crate) fn record_proposals(decision: &Decision, memory: &mut Memory) {
+    for step in decision.metrics() {
+        if let Some(state) = memory.latencies.get_mut(&step.metric) {
+            state.wanted_more = step
+                .proposal
+                .is_some_and(|proposal| proposal.replicas > decision.current);
+        }
+    }
+}
