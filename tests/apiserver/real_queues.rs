@@ -56,6 +56,76 @@ async fn r39_stream_of_short_jobs_is_served_from_zero_through_a_step_and_a_broke
     ours.wait_finished(stream.len() + 1).await;
 }
 
+#[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
+async fn r39_stream_is_served_by_pods_that_start_in_30_seconds() {
+    let system = System::Rq;
+    let stream = poisson(&PHASES, system.job_seconds());
+    let run = async |name| {
+        let pool = Pool::start(system, 0).await;
+        pool.delay_start(30.0).await;
+        let by_length = system.converted_spec(json!({})).await;
+        pool.autoscale(if name == "length" {
+            by_length
+        } else {
+            pool.guide_spec(false)
+        })
+        .await;
+        let served = pool.serve(&stream).await;
+        pool.wait_settled(stream.len()).await;
+        let figures = Figures::new(&pool.log(), &served, &PHASES);
+        println!("| {system:?}, slow start | {name} | {figures}\n    {served}");
+        figures.finished
+    };
+    assert_eq!(join!(run("`spec.queue`"), run("length")).0, stream.len());
+}
+
+#[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
+async fn r39_batch_keeps_its_workers_until_it_is_nearly_cleared() {
+    let pool = Pool::start(System::Rabbitmq, 0).await;
+    let mut spec = pool.guide_spec(false);
+    let queue = json!({"jobSeconds": 10, "drainSeconds": 600});
+    let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 60}});
+    json_patch::merge(
+        &mut spec,
+        &json!({"maxReplicas": 10, "queue": queue, "behavior": behavior}),
+    );
+    pool.autoscale(spec).await;
+    let served = pool.trace_during(async {
+        pool.send(&[Job::new(0.0, 10.0); 500]).await;
+        pool.wait_finished(400).await;
+        assert!(pool.replicas().await >= 8);
+        pool.wait_finished(500).await;
+    });
+    let served = Box::pin(served).await;
+    println!(
+        "a batch of 5,000 s of work was cleared in {:.0} s; {served}",
+        served.end
+    );
+}
+
+#[rstest]
+#[case(System::Rq, false)]
+#[case(System::Rq, true)]
+#[case(System::Celery, true)]
+#[tokio::test]
+#[ignore = "needs real brokers: make test-queues"]
+async fn r39_job_that_is_delayed_beyond_the_idle_time_runs(#[case] system: System, #[case] is_long: bool) {
+    let pool = if is_long {
+        Pool::for_long_jobs(system).await
+    } else {
+        Pool::start(system, 0).await
+    };
+    let mut spec = pool.guide_spec(is_long);
+    spec["cooldown"]["scaleToZeroSeconds"] = json!(30);
+    pool.autoscale(spec).await;
+    pool.env.wait_summary_mentions("worker", &["asleep"]).await;
+    pool.send_delayed(120.0).await;
+    pool.wait_finished(1).await;
+    pool.wait_replicas(0).await;
+}
+
 /// Stops the broker for longer than the scale-down window and the idle time, which are shortened for this.
 async fn outage_holds_the_replicas(pool: &Pool) {
     pool.stop_broker().await;

@@ -80,7 +80,7 @@ impl JobLog {
 #[derive(Debug, Default)]
 pub(super) struct Trace {
     counts: Vec<(f64, u32)>,
-    end: f64,
+    pub(super) end: f64,
 }
 
 impl Trace {

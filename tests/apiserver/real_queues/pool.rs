@@ -14,7 +14,7 @@ use autoscaler_testkit::ports::free_address;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::queues::scripts;
 use autoscaler_testkit::wait::eventually_slowly;
-use kube::api::DeleteParams;
+use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
@@ -53,12 +53,13 @@ impl Pool {
     /// a scale-down until Prometheus is that old, so the series of the running jobs get a past without jobs.
     pub(super) async fn start(system: System, replicas: u32) -> Self {
         let mut options = PrometheusOptions::default();
-        if let Some((exporter, running)) = system.running_series() {
+        for (exporter, running) in system.running_series() {
             let labels = format!(r#"job="{exporter}",instance="{exporter}",pod="{exporter}",namespace="{SHOP}""#);
             let (past, step) = (Duration::from_mins(15), Duration::from_secs(INTERVAL));
-            options = options
-                .with_history(format!("up{{{labels}}}"), past, step, |_| 1.0)
-                .with_history(running.replace('}', &format!(",{labels}}}")), past, step, |_| 0.0);
+            options = options.with_history(running.replace('}', &format!(",{labels}}}")), past, step, |_| 0.0);
+            if *running == system.running_series()[0].1 {
+                options = options.with_history(format!("up{{{labels}}}"), past, step, |_| 1.0);
+            }
         }
         Self::with_prometheus(system, replicas, options, Some(SHOP)).await
     }
@@ -105,6 +106,33 @@ impl Pool {
         let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec});
         pool.env.create(&deployment.to_string()).await;
         pool
+    }
+
+    /// Makes each new worker wait for this many unscaled seconds before it starts.
+    pub(super) async fn delay_start(&self, seconds: f64) {
+        let script = format!(r#"sleep {}; exec "$@""#, seconds / SPEED);
+        let command = [
+            &["/bin/sh", "-c", &script, "sh"].map(str::to_owned)[..],
+            &self.system.worker(),
+        ]
+        .concat();
+        let patch = Patch::Merge(json!({"spec": {"template": {"spec": self.pod_spec(&command)}}}));
+        self.env
+            .api("Deployment")
+            .patch("worker", &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+    }
+
+    /// Sends one job that the framework must not start for this many unscaled seconds.
+    pub(super) async fn send_delayed(&self, seconds: f64) {
+        self.produce(format!(
+            "{} 0 0.1 {}\n",
+            self.sent.replace(self.sent.get() + 1),
+            seconds / SPEED
+        ))
+        .await
+        .unwrap();
     }
 
     fn variables(&self) -> Vec<(&'static str, String)> {

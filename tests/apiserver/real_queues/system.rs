@@ -74,7 +74,7 @@ impl System {
     pub(super) fn worker(self) -> Vec<String> {
         self.python(match self {
             Self::Rq => {
-                let rq = self.python("rq worker --quiet --url redis://$BROKER:6379").join(" ");
+                let rq = self.python("rq worker --quiet --with-scheduler --url redis://$BROKER:6379").join(" ");
                 let line = format!("exec {rq} --name $POD_NAME.$(date +%s)");
                 return vec!["/bin/sh".to_owned(), "-c".to_owned(), line];
             }
@@ -96,12 +96,18 @@ impl System {
         }
     }
 
-    /// Returns the exporter and the series of the running jobs, if the guide uses any.
-    pub(super) fn running_series(self) -> Option<(&'static str, &'static str)> {
+    /// Returns the series of the running jobs that the guide uses, each with its exporter.
+    pub(super) fn running_series(self) -> &'static [(&'static str, &'static str)] {
         match self {
-            Self::Celery => Some(("redis-exporter", r#"redis_key_size{db="db0",key="unacked"}"#)),
-            Self::Rq => Some(("rq-exporter", r#"rq_jobs{queue="default",status="JobStatus.STARTED"}"#)),
-            Self::Kafka | Self::Rabbitmq => None,
+            Self::Celery => &[
+                (
+                    "flower",
+                    r#"flower_worker_number_of_currently_executing_tasks{worker="celery@worker-old-0"}"#,
+                ),
+                ("flower", r#"flower_worker_online{worker="celery@worker-old-0"}"#),
+            ],
+            Self::Rq => &[("rq-exporter", r#"rq_jobs{queue="default",status="JobStatus.STARTED"}"#)],
+            Self::Kafka | Self::Rabbitmq => &[],
         }
     }
 
