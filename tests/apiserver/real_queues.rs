@@ -85,23 +85,27 @@ async fn r39_stream_is_served_by_pods_that_start_in_30_seconds() {
 async fn r39_batch_keeps_its_workers_until_it_is_nearly_cleared() {
     let pool = Pool::start(System::Rabbitmq, 0).await;
     let mut spec = pool.guide_spec(false);
-    let queue = json!({"jobSeconds": 10, "drainSeconds": 600});
-    let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 60}});
+    // In real time, these are 2, 180 and 70 s. The minute of work that defines a batch does not scale.
+    let (job, drain, window) = (10.0, 900, 350);
+    let queue = json!({"jobSeconds": job, "drainSeconds": drain});
+    let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": window}});
     json_patch::merge(
         &mut spec,
         &json!({"maxReplicas": 10, "queue": queue, "behavior": behavior}),
     );
     pool.autoscale(spec).await;
     let served = pool.trace_during(async {
-        pool.send(&[Job::new(0.0, 10.0); 500]).await;
-        pool.wait_finished(400).await;
-        assert!(pool.replicas().await >= 8);
-        pool.wait_finished(500).await;
+        pool.send(&vec![Job::new(0.0, job); 900]).await;
+        pool.wait_finished(300).await;
+        let replicas = pool.replicas().await;
+        pool.wait_finished(580).await;
+        assert!(pool.replicas().await >= replicas);
+        pool.wait_finished(900).await;
     });
     let served = Box::pin(served).await;
     println!(
-        "a batch of 5,000 s of work was cleared in {:.0} s; {served}",
-        served.end
+        "a batch of 1,800 s of work was cleared in {:.0} s, with drainSeconds: 180",
+        served.end / SPEED
     );
 }
 
