@@ -10,6 +10,7 @@ mod installations;
 mod lint;
 mod replay;
 mod traces;
+mod untidy;
 mod validation;
 
 use std::fs;

@@ -13,8 +13,16 @@ use crate::test_namespace::with_namespace;
 const MANIFESTS: &str = include_str!("manifests/noisy-load.yaml");
 
 /// The name of each HPA, its settings, its load in millicores, and its diagnosis. One replica serves 30 millicores.
-const CASES: [(&str, &str, &str, &str); 4] = [
-    ("checkout", "maxReplicas: 2", "90 + t / 60", "LimitedByMaximum"),
+const CASES: [(&str, &str, &str, &str); 7] = [
+    ("auth", "minReplicas: 3\n  maxReplicas: 10", "10", "Healthy"),
+    ("billing", "maxReplicas: 10", "45", "NotScaling"),
+    (
+        "checkout",
+        "maxReplicas: 2",
+        "t < 600 ? 45 : 90 + t / 60",
+        "LimitedByMaximum",
+    ),
+    ("images", "maxReplicas: 3", "30", "AlwaysAboveTarget"),
     (
         "mailer",
         "maxReplicas: 8\n  behavior: {scaleDown: {stabilizationWindowSeconds: 30}}",
@@ -30,6 +38,9 @@ const CASES: [(&str, &str, &str, &str); 4] = [
     ),
 ];
 
+/// A container without a CPU request. An HPA cannot compute the utilization of its pod.
+const SIDECAR: &str = "- {name: proxy, image: 'localhost/busybox:1', command: [sleep, 1d]}\n      - name: app";
+
 /// With `PAGE=file.html`, also writes the page that the README shows.
 #[tokio::test]
 #[ignore = "records for 35 minutes: make test-report"]
@@ -41,8 +52,18 @@ async fn real_hpas_under_a_noisy_load_get_their_diagnoses_and_match_the_replay()
         for (name, settings, load, _) in CASES {
             let manifests = MANIFESTS.replace("NAMESPACE", namespace).replace("NAME", name);
             let manifests = manifests.replace("SETTINGS", settings).replace("MILLICORES", load);
+            let manifests = match name {
+                "billing" => manifests.replace("- name: app", SIDECAR),
+                "images" => manifests.replace("cpu: 50m", "cpu: 2m"),
+                _ => manifests,
+            };
             ns.installation.apply(&manifests).await;
         }
+        run(
+            ns,
+            &format!("kubectl -n {namespace} create poddisruptionbudget auth --selector=app=auth --min-available=2"),
+        )
+        .await;
         let replay = format!(
             "kubectl mas replay -n {namespace} --since 32m --prometheus {}",
             monitoring.prometheus.url()
@@ -58,16 +79,21 @@ async fn real_hpas_under_a_noisy_load_get_their_diagnoses_and_match_the_replay()
         .await;
 
         let page = std::env::var("PAGE").unwrap_or_else(|_| "report.html".to_owned());
-        eprintln!("{}", run(ns, &format!("{replay} -o wide --html {page}")).await);
+        eprintln!("{}", run(ns, &format!("{replay} --html {page}")).await);
         for (name, ..) in CASES {
             eprintln!("{}", run(ns, &format!("{replay} hpa {name}")).await);
         }
         let fleet: Value = serde_json::from_str(&run(ns, &format!("{replay} -o json 2>/dev/null")).await).unwrap();
         let rows = fleet["autoscalers"].as_array().unwrap().iter();
-        let found: Vec<_> = rows
-            .map(|it| json!([it["name"], it["problem"], it["matchesRecord"]]))
+        let mut found: Vec<_> = rows
+            .map(|it| json!([it["name"], it["problem"], it["matchesRecord"], it["yaml"].is_string()]))
             .collect();
-        assert_eq!(found, CASES.map(|(name, .., problem)| json!([name, problem, true])));
+        found.sort_by_key(Value::to_string);
+        let has_patch = |name| ["checkout", "mailer", "search"].contains(&name);
+        assert_eq!(
+            found,
+            CASES.map(|(name, .., problem)| json!([name, problem, name != "billing", has_patch(name)]))
+        );
         real.end(&cluster.plane).await.unwrap();
     })
     .await;

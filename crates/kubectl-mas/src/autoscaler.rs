@@ -91,6 +91,15 @@ impl Autoscaler {
         Self::compile(identity, Arc::clone(&self.original), draft)
     }
 
+    /// Returns whether the user wrote the metric's query. The conversion of a `ScaledObject` also generates queries.
+    pub(crate) fn has_own_query(&self, metric: &Metric) -> bool {
+        let Some(query) = &metric.query else { return false };
+        let triggers = self.original["spec"]["triggers"].as_array().into_iter().flatten();
+        let mut written = triggers.filter_map(|trigger| trigger["metadata"]["query"].as_str());
+        !metric.is_a_schedule()
+            && (self.kind != SCALED_OBJECT || written.any(|text| query.text().contains(text.trim())))
+    }
+
     /// Returns the time of the operator's last replica change, if the history in the status has one.
     pub(crate) fn last_change(&self) -> Option<Timestamp> {
         let history = History::decode(self.object["status"]["history"].as_str()?).ok()?;

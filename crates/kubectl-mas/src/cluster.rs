@@ -88,7 +88,12 @@ impl Cluster {
             let keep = |object: &DynamicObject| {
                 let (mut metadata, spec) = (object.metadata.clone(), &object.data["spec"]);
                 let managers = metadata.managed_fields.take().unwrap_or_default();
-                let status = json!({"history": object.data["status"]["history"]});
+                let mut status = json!({"history": object.data["status"]["history"]});
+                if AUTOSCALERS.contains(&kind)
+                    && let Some(conditions) = object.data["status"].get("conditions")
+                {
+                    status["conditions"] = conditions.clone();
+                }
                 let mut manifest = Manifest::from(
                     json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}),
                 );

@@ -157,6 +157,11 @@ impl Metric {
         }
     }
 
+    /// Returns whether the metric measures the load. Memory does not, because it may never fall.
+    pub(crate) fn shows_load(&self) -> bool {
+        !self.depends_on_replicas() && !self.is_memory() && !self.is_a_schedule()
+    }
+
     /// Returns the names of the series that the metric reads, in lower case.
     fn series_names(&self) -> Vec<String> {
         let plans = self.query.iter().filter_map(|query| query.plan().ok());

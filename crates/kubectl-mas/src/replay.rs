@@ -12,6 +12,7 @@
 //! suggest -> trial -> total_load, forecasts, simulate, skip -> change, patch
 //! ```
 
+mod budgets;
 mod caveats;
 mod change;
 mod choose;
@@ -172,6 +173,12 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         cluster: if selection.has_files() { None } else { cluster.name() },
         period,
     };
+    let mut workloads = choose::Workloads::new(&manifests);
+    if !selection.has_files() {
+        workloads
+            .read_cluster(cluster, &selected, selection.all_namespaces)
+            .await;
+    }
     // Only one name, or files without names, can mean a single autoscaler.
     let is_fleet = selection.all_namespaces
         || arguments.output == Some(Format::Csv)
@@ -179,13 +186,20 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         || filter.names.len() > 1
         || filter.names.is_empty() && !selection.has_files();
     let Some(named) = choose::only(&selected).filter(|_| !is_fleet) else {
-        return fleet::run(&replayer, &manifests, &selected, out).await;
+        return fleet::run(&replayer, &workloads, &selected, out).await;
     };
-    let choice = choose::Workloads::new(&manifests).choose(named, &arguments.set)?;
+    let choice = workloads.choose(named, &arguments.set)?;
     if server.is_discovered {
         choice.ensure_source(&server)?;
     }
-    let (timeline, loads) = replayer.gather(&choice).await?;
+    let (timeline, loads) = match replayer.gather(&choice).await {
+        Ok(gathered) => gathered,
+        Err(error) => {
+            out.warnings
+                .extend(diagnosis::obstacles::without_replay(&choice, &error).map(|it| it.finding));
+            return Err(error);
+        }
+    };
     let outcome = Outcome::new(&choice, &timeline, &loads, arguments.suggest)?;
     let blocks = summary::blocks(&outcome);
     let concluded = summary::Concluded {

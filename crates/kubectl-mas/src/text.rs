@@ -57,6 +57,15 @@ pub(crate) fn duration(minutes: f64) -> String {
     }
 }
 
+/// Replaces the middle of a text that has more than `most` characters with an ellipsis.
+pub(crate) fn shortened(text: &str, most: usize) -> String {
+    let mut characters: Vec<char> = text.chars().collect();
+    if characters.len() > most {
+        characters.splice(most / 2..=characters.len() - most.div_ceil(2), ['…']);
+    }
+    characters.into_iter().collect()
+}
+
 /// Aligns rows into columns, as kubectl does.
 pub(crate) fn columns(rows: &[Vec<String>]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count() + 3).max();

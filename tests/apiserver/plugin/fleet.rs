@@ -148,17 +148,20 @@ async fn time_of_a_fleet_replay() {
     let (mut options, mut items) = (PrometheusOptions::default(), Vec::new());
     for number in 0..100 {
         let name = format!("app{number}");
-        let mut constants = vec![
-            (format!("kube_deployment_spec_replicas{{deployment='{name}'}}"), 4.0),
-            (
-                format!("kube_deployment_status_replicas_ready{{deployment='{name}'}}"),
-                4.0,
-            ),
-            (
-                format!("kube_replicaset_owner{{replicaset='{name}-r',owner_kind='Deployment',owner_name='{name}'}}"),
-                1.0,
-            ),
-        ];
+        let (day, phase) = (86_400.0 / std::f64::consts::TAU, f64::from(number));
+        let min = 1 + number % 6;
+        // The record must match the replay, or the plugin would not search.
+        for series in ["spec_replicas", "status_replicas_ready"] {
+            let series = format!(r#"kube_deployment_{series}{{namespace="shop",deployment="{name}"}}"#);
+            options = options.with_history(series, length, scrape, |age| {
+                let needed = 4.5 + 3.0 * (age.as_secs_f64() / day + phase).cos();
+                (needed / 1.05).ceil().max(min.into())
+            });
+        }
+        let mut constants = vec![(
+            format!("kube_replicaset_owner{{replicaset='{name}-r',owner_kind='Deployment',owner_name='{name}'}}"),
+            1.0,
+        )];
         for pod in (0..4).map(|pod| format!("{name}-r-{pod}")) {
             constants.push((
                 format!("kube_pod_owner{{pod='{pod}',owner_kind='ReplicaSet',owner_name='{name}-r'}}"),
@@ -170,7 +173,6 @@ async fn time_of_a_fleet_replay() {
             ));
             let series =
                 format!(r#"container_cpu_usage_seconds_total{{namespace="shop",pod="{pod}",container="app"}}"#);
-            let (day, phase) = (86_400.0 / std::f64::consts::TAU, f64::from(number));
             let used =
                 |age: Duration| 0.45 * age.as_secs_f64() + 0.3 * day * (1.0 + (age.as_secs_f64() / day + phase).sin());
             options = options.with_history(series, length, scrape, used);
@@ -179,7 +181,7 @@ async fn time_of_a_fleet_replay() {
             let series = series.replace('{', "{namespace='shop',").replace('\'', "\"");
             options = options.with_history(series, length, scrape, |_| value);
         }
-        items.push(patched(hpa(&name), &json!({"spec": {"minReplicas": 1 + number % 6}})));
+        items.push(patched(hpa(&name), &json!({"spec": {"minReplicas": min}})));
     }
     let prometheus = Prometheus::start(options).await.unwrap();
     let cpu = async || {
@@ -210,6 +212,7 @@ async fn time_of_a_fleet_replay() {
             .env("TIMEFORMAT", "%0R s, with %0U + %0S s of the plugin's CPU");
         let (_, output, errors) = output_of(bash, &[], input.as_bytes()).await;
         assert!(output.contains("Replayed 100 of 100"), "{output}{errors}");
+        assert!(!output.contains("does not match"), "{output}");
         println!(
             "replay {flag}: {}, and {:.0} s of Prometheus'",
             errors.lines().last().unwrap(),

@@ -80,3 +80,29 @@ async fn shared_inputs_forecast_removes_most_of_the_overload_of_a_real_day() {
     let [before, after] = ["present", "changed"].map(|run| outcome[run]["shortMinutes"].as_f64().unwrap());
     assert!(after < before / 2.0, "{}", outcome["conclusion"]);
 }
+
+#[rstest::rstest]
+#[case::healthy("crane_13", json!({"minReplicas": 2}), 250, "Healthy", "")]
+#[case::high_minimum("crane_13", json!({"minReplicas": 10}), 700, "MinimumTooHigh", "minReplicas 10")]
+#[case::no_window("crane_02", json!({"behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}), 250, "Flapping", "scaleDown window 0s")]
+#[tokio::test]
+#[ignore = "needs ../shared: make test-shared"]
+async fn shared_inputs_week_of_real_load_gets_at_most_one_change(
+    #[case] trace: &str,
+    #[case] spec: Value,
+    #[case] target: u32,
+    #[case] problem: &str,
+    #[case] change: &str,
+) {
+    let prometheus = prometheus_with(&format!("{trace}.csv.gz"), 7 * 24).await;
+    let mut manifest = super::patched(web(), &json!({"spec": spec}));
+    manifest["spec"]["metrics"][0]["target"]["averageValue"] = target.into();
+    let outcome = replayed(&prometheus, &manifest, &["--since=7d", "--suggest"])
+        .await
+        .unwrap();
+    println!("{}", outcome["conclusion"]);
+    let changes = outcome["diagnosis"]["whatToChange"].as_array().unwrap();
+    assert_eq!(outcome["diagnosis"]["problem"], problem);
+    assert_eq!(changes.len(), usize::from(!change.is_empty()));
+    assert!(json!(changes).to_string().contains(change));
+}

@@ -1,14 +1,18 @@
 //! Selects the autoscalers to replay: the one that scales the workload now, and optionally a changed one to compare
 //! with. Also checks that their queries are meant for the chosen Prometheus.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::KIND;
 use autoscaler_core::Policy;
-use serde_json::Value;
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use serde_json::{Value, json};
 
+use super::budgets::{BUDGET, Budgets};
 use crate::autoscaler::Autoscaler;
+use crate::cluster::Cluster;
 use crate::convert::{Effect, TENANT_FIELDS};
 use crate::manifest::{Identity, Manifest};
 use crate::prometheus::Server;
@@ -30,6 +34,11 @@ pub(super) struct Choice {
     pub(super) changed: Option<Autoscaler>,
     /// The scale target, if it is among the manifests.
     pub(super) workload: Option<Value>,
+    /// Whether the cluster lacks the scale target.
+    pub(super) is_target_missing: bool,
+    /// The conditions of `present` and, for a `ScaledObject`, of its HPA.
+    pub(super) conditions: Vec<Value>,
+    pub(super) budgets: Budgets,
     /// Whether the user selected several autoscalers.
     pub(super) is_one_of_many: bool,
 }
@@ -131,15 +140,67 @@ pub(super) fn precedence(autoscaler: &Manifest) -> (bool, bool) {
 pub(super) struct Workloads<'a> {
     objects: HashMap<Identity<'a>, &'a Value>,
     writers: HashMap<Identity<'a>, &'a Manifest>,
+    /// The HPA of each `ScaledObject`.
+    hpas: HashMap<Identity<'a>, &'a Manifest>,
+    missing_targets: HashSet<Identity<'a>>,
+    /// The `PodDisruptionBudget`s of each namespace.
+    budgets: HashMap<String, Vec<Value>>,
+    /// The reason why there may be further budgets.
+    budget_doubt: Option<&'static str>,
 }
 
 impl<'a> Workloads<'a> {
     pub(super) fn new(manifests: &'a [Manifest]) -> Self {
         let mut writers: Vec<_> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
         writers.sort_by_key(|it| precedence(it));
+        let mut budgets = HashMap::<String, Vec<Value>>::new();
+        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
+            budgets
+                .entry(budget.identity()[0].to_owned())
+                .or_default()
+                .push(budget.object.clone());
+        }
         Self {
+            hpas: manifests
+                .iter()
+                .filter_map(|it| Some((it.scaled_object()?, it)))
+                .collect(),
+            missing_targets: HashSet::new(),
+            budgets,
+            budget_doubt: Some("only the PodDisruptionBudgets in the files were read"),
             objects: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
             writers: writers.into_iter().rev().map(|it| (it.target(), it)).collect(),
+        }
+    }
+
+    /// Reads the budgets, and finds the autoscalers whose Deployment or `StatefulSet` does not exist.
+    pub(super) async fn read_cluster(&mut self, cluster: &Cluster, selected: &[&'a Manifest], all_namespaces: bool) {
+        let keep = |it: &DynamicObject| {
+            let budget = json!({"metadata": {"name": it.name_any()}, "spec": it.data["spec"]});
+            (it.namespace().unwrap_or_default(), budget)
+        };
+        self.budget_doubt = Some("the PodDisruptionBudgets could not be listed");
+        if let Ok(Some(budgets)) = cluster
+            .pages(("policy", "v1", BUDGET), all_namespaces, None, keep)
+            .await
+        {
+            self.budget_doubt = None;
+            for (namespace, budget) in budgets {
+                self.budgets.entry(namespace).or_default().push(budget);
+            }
+        }
+        for autoscaler in selected {
+            let target = autoscaler.target();
+            let version = autoscaler.object["spec"]["scaleTargetRef"]["apiVersion"]
+                .as_str()
+                .unwrap_or("apps/v1");
+            // The manifests also lack a workload that the user may not list.
+            if version == "apps/v1"
+                && !self.objects.contains_key(&target)
+                && matches!(cluster.has(version, target).await, Ok(false))
+            {
+                self.missing_targets.insert(target);
+            }
         }
     }
 
@@ -150,15 +211,23 @@ impl<'a> Workloads<'a> {
             .copied()
             .filter(|it| it.identity() != named.identity());
         let workload = self.objects.get(&named.target()).copied().cloned();
+        let budgets = self.budgets.get(named.target()[0]).map_or(&[][..], Vec::as_slice);
+        let is_target_missing = self.missing_targets.contains(&named.target());
+        let acting = writer.unwrap_or(named);
+        let reporting = [acting].into_iter().chain(self.hpas.get(&acting.identity()).copied());
+        let conditions = reporting.filter_map(|it| it.object["status"]["conditions"].as_array());
         let read =
             |it: &Manifest| Autoscaler::from_manifest(it).with_context(|| format!("{} {}", it.kind(), it.name()));
-        let (present, named) = (read(writer.unwrap_or(named))?, read(named)?);
+        let (present, named) = (read(acting)?, read(named)?);
         let changed = (writer.is_some() || !settings.is_empty()).then(|| named.with(settings).context("--set"));
         Ok(Choice {
             present,
             settings: settings.to_vec(),
             changed: changed.transpose()?,
             named,
+            is_target_missing,
+            conditions: conditions.flatten().cloned().collect(),
+            budgets: Budgets::new(budgets, workload.as_ref(), self.budget_doubt),
             workload,
             is_one_of_many: false,
         })

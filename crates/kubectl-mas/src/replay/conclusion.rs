@@ -36,7 +36,9 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
     }
     if let Some(change) = &outcome.bounds_change {
         sentences.push(format!("{change}, but the replay uses today's value throughout."));
-    } else if outcome.trust.as_ref().is_some_and(|trust| !trust.trusted) {
+    }
+    let problem = outcome.diagnosis.problem;
+    if outcome.is_mismatch() && problem != Problem::Mismatch && !problem.prevents_search() {
         sentences.push("The replay does not match the recorded replicas, so treat it with caution.".to_owned());
     }
     if present.minutes_without_data >= 0.01 * present.minutes {
@@ -51,10 +53,7 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
 /// Says what to change and what that does, or what a search has found in vain.
 fn action(outcome: &Outcome) -> Option<String> {
     let Diagnosis {
-        problem,
-        changes,
-        suggestion,
-        ..
+        changes, suggestion, ..
     } = &outcome.diagnosis;
     let change = changes.join(", ");
     if outcome.no_saving.is_none()
@@ -65,8 +64,8 @@ fn action(outcome: &Outcome) -> Option<String> {
             effect(suggestion, outcome)
         ));
     }
-    if *problem != Problem::Healthy {
-        return Some(format!("What to change: {change}."));
+    if !changes.is_empty() {
+        return Some(format!("What to do: {change}."));
     }
     let search = outcome.search.as_ref()?;
     Some(if search.rejected.is_empty() {
@@ -96,14 +95,18 @@ pub(super) fn effect(suggestion: &Suggestion, outcome: &Outcome) -> String {
 
 /// Returns what a user must know wherever a suggestion appears.
 pub(super) fn cautions(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String> {
-    let whole = &outcome.present.score;
+    let whole = suggestion.overall().baseline;
     let mut cautions = Vec::new();
-    if suggestion.raises_target && whole.is_under_a_week() {
+    if (suggestion.saving() > 0.0 || suggestion.raises_target) && whole.is_under_a_week() {
         let data = duration(whole.minutes - whole.minutes_without_data);
         cautions.push(format!(
-            "the higher target value rests on only {data} of data, and may overload on other days"
+            "this rests on only {data} of data, and other days may need more pods"
         ));
-    } else if suggestion.raises_target && suggestion.sets("forecast") {
+    }
+    if let Some(why) = suggestion.budget_doubt {
+        cautions.push(format!("{why}, so check that the new minimum allows an eviction"));
+    }
+    if suggestion.raises_target && suggestion.sets("forecast") {
         cautions.push("the higher target value is safe only while the forecast works".to_owned());
     }
     if !suggestion.patches_original {

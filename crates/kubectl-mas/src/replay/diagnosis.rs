@@ -1,13 +1,25 @@
-//! An autoscaler's most serious problem, and the change that solves it. `risks` finds the problem, and `remedies` the
-//! change.
+//! An autoscaler's most serious problem, and the change that solves it. `obstacles` finds why it does not scale,
+//! `risks` and `maximum` what is wrong with its settings, and `remedies` the change.
 
-pub(super) mod remedies;
-pub(super) mod risks;
+mod maximum;
+pub(super) mod obstacles;
+mod remedies;
+mod risks;
 
+use anyhow::Result;
 use serde::Serialize;
 
-use super::trial::Suggestion;
+use super::holdout::Search;
+use super::timeline::Timeline;
+use super::trial::{Data, Suggestion};
 use crate::setting::Setting;
+
+/// The least overload, in minutes, that can be a risk.
+const FEW_MINUTES: f64 = 5.0;
+/// The fractions of the period from which overload is a warning, and critical.
+const OVERLOAD: [f64; 2] = [0.02, 0.1];
+/// The same for pods that the load needed, and that never came.
+const MISSING_PODS: [f64; 2] = [0.002, 0.01];
 
 /// How urgent a diagnosis is, the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -21,6 +33,11 @@ pub(super) enum Severity {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub(super) enum Problem {
+    NotScaling,
+    Stopped,
+    FixedSize,
+    Mismatch,
+    AlwaysAboveTarget,
     LimitedByMaximum,
     LateForRise,
     Overloaded,
@@ -49,8 +66,67 @@ pub(super) struct Diagnosis {
     solution: Vec<Setting>,
 }
 
+/// Returns the diagnosis, and the search if one ran. `data` has the replay of the autoscaler that scales now, and `own`
+/// that of the named one.
+pub(super) fn diagnose(
+    data: Data<'_>,
+    own: Data<'_>,
+    is_mismatch: bool,
+    suggests: bool,
+    missing: &mut Vec<String>,
+) -> Result<(Diagnosis, Option<Search>)> {
+    let choice = data.choice;
+    let load_needs = risks::load_needs(own);
+    let load = load_needs.as_deref().map(|needs| Data { needs, ..own });
+    let mut risk = match (obstacles::find(data, is_mismatch), risks::find(own, load, is_mismatch)) {
+        // The record shows that the autoscaler works, so a minor obstacle must not hide a critical risk.
+        (Some(obstacle), Some(mut risk))
+            if obstacle.problem == Problem::NotScaling && risk.severity < obstacle.severity && !is_mismatch =>
+        {
+            risk.finding = format!("{} {}", risk.finding, obstacle.finding);
+            Some(risk)
+        }
+        (obstacle, risk) => obstacle.or(risk),
+    };
+    if is_mismatch && risk.as_ref().is_none_or(|risk| risk.severity > Severity::Warning) {
+        risk = Some(obstacles::mismatch());
+    }
+    let problem = risk.as_ref().map(|risk| risk.problem);
+    // For one autoscaler, a search despite a mismatch lets the user tune a manifest that has never run.
+    let is_useful = choice.why_no_saving().is_none()
+        && !problem.is_some_and(Problem::prevents_search)
+        && !(is_mismatch && choice.is_one_of_many);
+    let mut search = None;
+    if suggests && is_useful {
+        match Search::new(data, problem.is_some_and(Problem::is_lateness)) {
+            Ok(found) => search = Some(found),
+            // One of many autoscalers may be too new for a search. Its replay is still worth showing.
+            Err(error) if choice.is_one_of_many => missing.push(format!("{error:#}.")),
+            Err(error) => return Err(error),
+        }
+    }
+    let diagnosis = match risk {
+        Some(risk) => remedies::for_risk(risk, load.unwrap_or(own), search.as_ref())?,
+        None => remedies::without_risk(own, search.as_ref())?,
+    };
+    Ok((diagnosis, search))
+}
+
 impl Severity {
     pub(super) const ALL: [Self; 4] = [Self::Critical, Self::Warning, Self::Saving, Self::Ok];
+
+    /// Returns the severity of a problem that lasted `minutes`. The thresholds are fractions of the period.
+    fn from_minutes(timeline: &Timeline, minutes: f64, [warning, critical]: [f64; 2]) -> Option<Self> {
+        let share = minutes / timeline.minutes();
+        if minutes < FEW_MINUTES || share < warning {
+            return None;
+        }
+        Some(if share < critical {
+            Self::Warning
+        } else {
+            Self::Critical
+        })
+    }
 
     pub(super) const fn name(self) -> &'static str {
         match self {
@@ -65,6 +141,11 @@ impl Severity {
 impl Problem {
     pub(super) const fn title(self) -> &'static str {
         match self {
+            Self::NotScaling => "not scaling",
+            Self::Stopped => "stopped or paused",
+            Self::FixedSize => "fixed size",
+            Self::Mismatch => "replay does not match",
+            Self::AlwaysAboveTarget => "always above its target",
             Self::LimitedByMaximum => "limited by maxReplicas",
             Self::LateForRise => "late for a daily rise",
             Self::Overloaded => "often overloaded",
@@ -75,6 +156,14 @@ impl Problem {
             Self::CheaperSettings => "could cost less",
             Self::Healthy => "healthy",
         }
+    }
+
+    /// Returns whether a replay of other settings would say nothing, or go against what the owner intends.
+    pub(super) const fn prevents_search(self) -> bool {
+        matches!(
+            self,
+            Self::NotScaling | Self::Stopped | Self::FixedSize | Self::AlwaysAboveTarget
+        )
     }
 
     /// Returns whether the autoscaler scales up too late.

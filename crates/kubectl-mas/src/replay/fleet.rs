@@ -25,9 +25,10 @@ use tokio::task::spawn_blocking;
 
 pub(super) use self::prices::Prices;
 use self::report::Fleet;
-use self::row::{Replay, Row};
+use self::row::{Replay, Row, Verdict};
 use self::totals::Totals;
 use super::choose::{Choice, Workloads, precedence};
+use super::diagnosis::obstacles;
 use super::outcome::Outcome;
 use super::timeline::{Loads, Timeline, to_f64};
 use super::{Format, Replayer, progress, write};
@@ -38,7 +39,7 @@ use crate::{CommandOutput, formatted};
 
 pub(super) async fn run(
     replayer: &Replayer<'_>,
-    manifests: &[Manifest],
+    workloads: &Workloads<'_>,
     selected: &[&Manifest],
     out: &mut CommandOutput,
 ) -> Result<()> {
@@ -48,7 +49,7 @@ pub(super) async fn run(
         "--set, --query, --request and --svg apply to the report of one autoscaler, so name one: {}",
         listed(selected)
     );
-    let mut rows = rows(replayer, &Workloads::new(manifests), selected).await?;
+    let mut rows = rows(replayer, workloads, selected).await?;
     if rows.len() < selected.len() {
         let (done, all) = (rows.len(), selected.len());
         out.errors.push(format!(
@@ -115,11 +116,18 @@ async fn rows(replayer: &Replayer<'_>, workloads: &Workloads<'_>, selected: &[&M
     let cores = available_parallelism().map_or(1, NonZero::get);
     let gathered = stream::iter(selected.iter().zip(1..)).then(gather).take_until(stop);
     // One more than there are cores, so that Prometheus is read while all of them are busy.
-    let replays: Vec<Result<Replay>> = gathered.map(evaluate).buffered(cores + 1).collect().await;
+    let replays: Vec<Result<(Verdict, Replay)>> = gathered.map(evaluate).buffered(cores + 1).collect().await;
     let mut counted = HashSet::new();
-    let row = |(manifest, replay): (&&Manifest, Result<Replay>)| {
-        let is_counted = replay.is_ok() && counted.insert(manifest.target().map(str::to_owned));
-        Row::new(manifest, replay, is_counted)
+    let row = |(manifest, replay): (&&Manifest, Result<(Verdict, Replay)>)| match replay {
+        Ok((verdict, replay)) => {
+            let is_counted = counted.insert(manifest.target().map(str::to_owned));
+            Row::new(manifest, Some(verdict), Ok(replay), is_counted)
+        }
+        Err(error) => {
+            let choice = workloads.choose(manifest, &[]).ok();
+            let diagnosis = choice.and_then(|choice| obstacles::without_replay(&choice, &error));
+            Row::new(manifest, diagnosis.map(Verdict::from), Err(error), false)
+        }
     };
     Ok(selected.iter().zip(replays).map(row).collect())
 }
@@ -142,7 +150,7 @@ async fn gather(replayer: &Replayer<'_>, workloads: &Workloads<'_>, manifest: &M
     Ok((choice, timeline, loads))
 }
 
-async fn evaluate(replayer: &Replayer<'_>, gathered: Result<Gathered>) -> Result<Replay> {
+async fn evaluate(replayer: &Replayer<'_>, gathered: Result<Gathered>) -> Result<(Verdict, Replay)> {
     let (choice, timeline, loads) = gathered?;
     let suggests = replayer.arguments.suggest;
     let prices = replayer.arguments.prices;
@@ -153,7 +161,7 @@ async fn evaluate(replayer: &Replayer<'_>, gathered: Result<Gathered>) -> Result
         if has_page {
             replay.section = html::section(&outcome, &timeline)?;
         }
-        Ok(replay)
+        Ok((outcome.diagnosis.into(), replay))
     };
     spawn_blocking(replay).await?
 }

@@ -2,6 +2,7 @@
 //! missing.
 
 mod pods;
+mod start_up;
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ use super::choose::Choice;
 use super::forecasts::history_points;
 use super::queries::{Hints, Installation, Queries};
 use super::ranges::Ranges;
-use super::timeline::{CAP, Load, Loads, Record, Sample, Sharing, Timeline, TotalQuery};
+use super::timeline::{CAP, Load, Loads, NoSeries, Record, Sample, Sharing, Timeline, TotalQuery, Totals};
 use super::{queue, record};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
@@ -37,6 +38,9 @@ pub(super) struct Gatherer<'a> {
     results: Vec<(String, Vec<Sample>)>,
     record: Option<Record>,
     total_queries: BTreeMap<String, TotalQuery>,
+    by_past_requests: Totals,
+    /// Today's request of one pod for each utilization, by the query of that request.
+    todays_requests: BTreeMap<String, f64>,
     missing: Vec<String>,
 }
 
@@ -50,6 +54,8 @@ impl<'a> Gatherer<'a> {
             results: Vec::new(),
             record: None,
             total_queries: BTreeMap::new(),
+            by_past_requests: Totals::new(),
+            todays_requests: BTreeMap::new(),
             missing: Vec::new(),
         }
     }
@@ -81,6 +87,7 @@ impl<'a> Gatherer<'a> {
             let has_earlier = own.values().any(|load| load.totals[0].number().is_some());
             if autoscaler.spec.forecast.is_some() || suggests && has_earlier {
                 earlier.installation = self.installation;
+                earlier.todays_requests.clone_from(&self.todays_requests);
                 self.missing.extend(earlier.add_history(autoscaler, &mut own).await);
             }
             loads.push(own);
@@ -91,7 +98,10 @@ impl<'a> Gatherer<'a> {
         let requests = self.pod_requests(&choice.present).await;
         let minutes = self.ranges.with_grid(grid.minutes_from(counted.start));
         let bounds_change = record::bounds_change(minutes, &self.queries(&choice.present).bounds()).await?;
+        let (changed_at, bounds_change) = bounds_change.unzip();
+        let without_start_up = self.without_start_up(&choice.present, &loads[0]).await?;
         let Self {
+            by_past_requests,
             record,
             total_queries,
             mut missing,
@@ -118,6 +128,9 @@ impl<'a> Gatherer<'a> {
             requests,
             total_queries,
             bounds_change,
+            bounds_changed_at: changed_at.map_or(0, |at| grid.whole_steps_in(at.duration_since(grid.time(0)))),
+            by_past_requests,
+            without_start_up,
             missing,
         };
         Ok((timeline, loads))
@@ -173,11 +186,19 @@ impl<'a> Gatherer<'a> {
         let is_idle = |step: usize| scraping.get(step) == Some(&true) && is_recorded(step);
         let has_number = |step: usize| measured.is_empty() || measured.iter().any(|load| load[step].number().is_some());
         let first = (0..self.ranges.grid.steps).find(|step| has_number(*step) || is_idle(*step));
-        first.with_context(|| {
-            format!(
+        first.ok_or_else(|| {
+            let message = format!(
                 "no metric has a value in that period. {}",
                 self.missing.last().map_or("", String::as_str)
-            )
+            );
+            match present
+                .metrics
+                .iter()
+                .find(|it| present.has_own_query(it) && is_empty(&loads[it.name()].totals))
+            {
+                Some(metric) => no_series(metric, message),
+                None => anyhow!(message),
+            }
         })
     }
 
@@ -195,6 +216,9 @@ impl<'a> Gatherer<'a> {
                 } else {
                     "its query returns no value in that period: check its names and labels, --since and --until"
                 };
+                if !may_be_absent && autoscaler.has_own_query(metric) && is_empty(&load.totals) {
+                    return Err(no_series(metric, format!("{}: {why}", about())));
+                }
                 ensure!(may_be_absent && !has(Sample::Several), "{}: {why}", about());
                 self.missing.push(format!("There is no data for {}: {why}.", about()));
             } else if has(Sample::Several) {
@@ -226,6 +250,9 @@ impl<'a> Gatherer<'a> {
             if load.totals.iter().all(|total| total.number().is_none()) {
                 let why = "its query never returns exactly one number in that period: check it, --since and --until";
                 let may_be_empty = part.may_be_empty() || part.policy.when_missing != WhenMissing::Hold;
+                if !may_be_empty && is_empty(&load.totals) {
+                    return Err(no_series(part, format!("{about}: {why}")));
+                }
                 ensure!(
                     may_be_empty && !load.totals.contains(&Sample::Several),
                     "{about}: {why}"
@@ -338,6 +365,22 @@ impl<'a> Gatherer<'a> {
         Ok(samples)
     }
 
+    /// Sends a query for one time in each minute, which costs less, and gives each step the result of its minute.
+    async fn fetch_by_minute(&self, about: &str, query: &str) -> Result<Vec<Sample>> {
+        let grid = self.ranges.grid;
+        let minutes = grid.minutes_from(0);
+        let samples = self.ranges.with_grid(minutes).fetch(about, query).await?;
+        let sample = |step| {
+            let minute = minutes.whole_steps_in(grid.time(step).duration_since(minutes.time(0)));
+            samples
+                .get(minute)
+                .or(samples.last())
+                .copied()
+                .unwrap_or(Sample::Missing)
+        };
+        Ok((0..grid.steps).map(sample).collect())
+    }
+
     fn queries<'b>(&self, autoscaler: &'b Autoscaler) -> Queries<'b>
     where
         'a: 'b,
@@ -354,6 +397,11 @@ impl<'a> Gatherer<'a> {
 fn tolerated_percent(autoscaler: &Autoscaler) -> u32 {
     let tolerance = autoscaler.policy.scale_up.tolerance.nanos() * 100 / Quantity::from_units(1).nanos();
     u32::try_from(tolerance).unwrap_or_default().saturating_add(100)
+}
+
+fn no_series(metric: &Metric, message: String) -> anyhow::Error {
+    let metric = metric.name().to_owned();
+    NoSeries { metric, message }.into()
 }
 
 fn is_empty(samples: &[Sample]) -> bool {

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::score::Score;
-use super::suggest::{self, Found, Knobs, is_less_overloaded, is_worth_suggesting};
+use super::suggest::{self, Found, Knobs, SMALLEST_SAVING, is_less_overloaded, is_no_worse, merit};
 use super::trial::{Data, Suggestion, Variant, WithForecast};
 use crate::setting::Setting;
 
@@ -26,7 +26,7 @@ pub(super) struct Search {
     pub(super) unseen_since: Timestamp,
     pub(super) tried: usize,
     pub(super) present: Score,
-    /// The settings that were also better in the last third, the cheapest first.
+    /// The settings that were also better in the last third, the best first.
     pub(super) suggestions: Vec<Suggestion>,
     /// The settings that were better in the first two thirds, but not in the last.
     pub(super) rejected: Vec<Suggestion>,
@@ -76,11 +76,12 @@ impl Search {
                 safer.push(data.suggestion(variant, settings, split..end)?);
             }
         }
-        cheaper.sort_by(|one, other| one.score.pod_hours.total_cmp(&other.score.pod_hours));
+        cheaper.retain(|it| it.saving() >= SMALLEST_SAVING);
+        cheaper.sort_by(|one, other| gain(other).total_cmp(&gain(one)));
         safer.retain(|it| is_less_overloaded(&it.score, &present));
         let needs_conversion = |it: &Suggestion| it.sets("forecast") && data.choice.named.kind != KIND;
         let (converted, own): (Vec<_>, Vec<_>) = cheaper.into_iter().partition(needs_conversion);
-        let holds = |it: &Suggestion| is_worth_suggesting(&it.score, &present);
+        let holds = |it: &Suggestion| is_no_worse(&it.score, &present);
         let (mut suggestions, mut rejected): (Vec<_>, Vec<_>) = own.into_iter().partition(holds);
         suggestions.truncate(MAX_SUGGESTIONS);
         rejected.truncate(MAX_SUGGESTIONS);
@@ -97,15 +98,23 @@ impl Search {
     }
 
     /// Returns the suggestion that is best for the cost.
-    pub(super) fn cheapest(&self) -> Option<&Suggestion> {
+    pub(super) fn best_saving(&self) -> Option<&Suggestion> {
         let all = self.suggestions.iter().chain(&self.with_forecast);
         best(all.filter(|it| !it.settings.is_empty()))
     }
 }
 
-/// Returns the cheapest suggestion, but prefers one that keeps the user's autoscaler.
-fn best<'a>(suggestions: impl IntoIterator<Item = &'a Suggestion>) -> Option<&'a Suggestion> {
-    let gain = |it: &Suggestion| it.saving() - if it.patches_original { 0.0 } else { WORTH_CONVERTING };
+/// Rates a suggestion by its saving, but prefers one that has few changes, and that keeps the user's autoscaler.
+fn gain(suggestion: &Suggestion) -> f64 {
+    let conversion = if suggestion.patches_original {
+        0.0
+    } else {
+        WORTH_CONVERTING
+    };
+    merit(suggestion.saving(), &suggestion.settings) - conversion
+}
+
+pub(super) fn best<'a>(suggestions: impl IntoIterator<Item = &'a Suggestion>) -> Option<&'a Suggestion> {
     suggestions
         .into_iter()
         .min_by(|one, other| gain(other).total_cmp(&gain(one)))
@@ -134,12 +143,7 @@ fn variants(data: Data<'_>, split: usize) -> Result<(Vec<Variant>, Option<&'stat
 fn search(data: Data<'_>, variant: &Variant, split: usize, is_overloaded: bool) -> Found {
     let Data { choice, timeline, .. } = data;
     let seen = data.judged_steps(variant, split);
-    let knobs = Knobs::new(
-        choice.base(),
-        &choice.settings,
-        &data.needs[seen.clone()],
-        timeline.capacity,
-    );
+    let knobs = Knobs::new(choice, &data.needs[seen.clone()], timeline.capacity);
     let estimate = |settings: &[Setting]| data.estimate(variant, settings, seen.clone()).ok();
     suggest::search(knobs, data.present_score(seen.clone()), is_overloaded, estimate)
 }

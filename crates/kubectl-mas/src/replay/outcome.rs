@@ -10,13 +10,13 @@ use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
-use super::diagnosis::{Diagnosis, remedies, risks};
+use super::diagnosis::{Diagnosis, diagnose};
 use super::forecasts::{first_step, forecasts};
 use super::holdout::Search;
 use super::need::{Need, needs};
 use super::score::Score;
 use super::simulate::Simulation;
-use super::timeline::{CAP, Loads, ReplicaCounts, Requests, Timeline};
+use super::timeline::{CAP, Loads, ReplicaCounts, Requests, Timeline, with_totals};
 use super::trial::Data;
 use super::trust::{NOISE, Trust};
 use crate::autoscaler::Autoscaler;
@@ -105,10 +105,25 @@ impl Outcome {
         let present = replay(&choice.present, &loads[0])?;
         let changed = choice.changed.as_ref().map(|it| replay(it, last)).transpose()?;
         let mut trust = None;
+        let mut recorded_needs = needs.clone();
         if timeline.record.is_some() {
-            let lower = replay(&choice.present, &scaled(&loads[0], 100 - NOISE))?;
-            let higher = replay(&choice.present, &scaled(&loads[0], 100 + NOISE))?;
-            let replays = [&present, &lower, &higher].map(|run| &run.replica_counts);
+            // The recorded replicas followed the requests of their time.
+            let past = with_totals(&loads[0], &timeline.by_past_requests);
+            let mut with_past_requests = None;
+            if !timeline.by_past_requests.is_empty() {
+                with_past_requests = Some(replay(&choice.present, &past)?);
+                // A request that was lowered later did not overload the pods of that time.
+                for (need, past) in recorded_needs
+                    .iter_mut()
+                    .zip(super::need::needs(policy, &past, timeline))
+                {
+                    *need = std::cmp::min_by_key(*need, past, |it| it.map(|it| it.replicas));
+                }
+            }
+            let lower = replay(&choice.present, &scaled(&past, 100 - NOISE))?;
+            let higher = replay(&choice.present, &scaled(&past, 100 + NOISE))?;
+            let replays =
+                [with_past_requests.as_ref().unwrap_or(&present), &lower, &higher].map(|run| &run.replica_counts);
             trust = Trust::new(replays, timeline, policy.interval);
         }
         let mut seen = HashSet::new();
@@ -127,23 +142,8 @@ impl Outcome {
             present: &changed.as_ref().unwrap_or(&present).replica_counts,
             ..data
         };
-        let load_needs = risks::load_needs(own);
-        let load = load_needs.as_deref().map(|needs| Data { needs, ..own });
-        let risk = risks::find(own, load);
-        let no_saving = choice.why_no_saving();
-        let mut search = None;
-        if suggests && no_saving.is_none() {
-            match Search::new(data, risk.as_ref().is_some_and(|risk| risk.problem.is_lateness())) {
-                Ok(found) => search = Some(found),
-                // One of many autoscalers may be too new for a search. Its replay is still worth showing.
-                Err(error) if choice.is_one_of_many => missing.push(format!("{error:#}.")),
-                Err(error) => return Err(error),
-            }
-        }
-        let diagnosis = match risk {
-            Some(risk) => remedies::for_risk(risk, load.unwrap_or(own), search.as_ref())?,
-            None => remedies::without_risk(own, search.as_ref())?,
-        };
+        let is_mismatch = trust.as_ref().is_some_and(|trust| !trust.trusted);
+        let (diagnosis, search) = diagnose(data, own, is_mismatch, suggests, &mut missing)?;
         let record = timeline.record.as_ref().filter(|_| trust.is_some());
         let mut outcome = Self {
             present_autoscaler: Identity::new(&choice.present),
@@ -156,11 +156,12 @@ impl Outcome {
             capacity_percent: timeline.capacity,
             requests: timeline.requests,
             diagnosis,
-            no_saving,
+            no_saving: choice.why_no_saving(),
             follows_a_queue: choice.base().metrics.iter().any(Metric::is_a_queue),
             bounds_change: timeline.bounds_change.clone(),
             trust,
-            recorded: record.map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &needs)),
+            recorded: record
+                .map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &recorded_needs)),
             settings: choice.settings.clone(),
             changed,
             search,
@@ -172,6 +173,11 @@ impl Outcome {
         let real = outcome.recorded.as_ref().unwrap_or(&outcome.present);
         outcome.cannot_know = caveats::list(choice, &real.score, outcome.diagnosis.suggestion.is_some() || suggests);
         Ok(outcome)
+    }
+
+    /// Returns whether replicas are recorded, and the replay does not match them.
+    pub(super) fn is_mismatch(&self) -> bool {
+        self.trust.as_ref().is_some_and(|trust| !trust.trusted)
     }
 }
 

@@ -47,6 +47,9 @@ const LONGEST_WHOLE_NAME: usize = 46;
 /// The range of the rate in a suggested query of the total CPU usage.
 pub(super) const TOTAL_CPU_RANGE: SignedDuration = SignedDuration::from_mins(2);
 
+/// The age up to which a container counts as starting. It is the HPA's default CPU initialization period.
+const START_UP: &str = "5m";
+
 const OPERATOR_METRIC: &str = "metric_autoscaler_current_replicas";
 
 /// Flags for information that the plugin cannot discover by itself.
@@ -253,6 +256,19 @@ impl Queries<'_> {
     /// Returns the selector of the CPU counters of the target's pods, and of pods with similar names.
     pub(super) fn cpu_counters(self) -> String {
         self.pod_selector(CPU, &[containers(None)])
+    }
+
+    /// Returns a query that has a value while a container of those pods is starting.
+    pub(super) fn new_containers(self) -> String {
+        let counters = self.cpu_counters();
+        format!("count({counters} unless {counters} offset {START_UP})")
+    }
+
+    /// Returns a query for the mean CPU usage of the target's pods, without the containers that are starting.
+    pub(super) fn cpu_of_an_older_pod(self, container: Option<&str>) -> String {
+        let counters = self.pod_selector(CPU, &[containers(container)]);
+        let each = format!("max by (pod, container) (irate({counters}[5m]) and {counters} offset {START_UP})");
+        format!("avg(sum by (pod) ({each}) and on (pod) {})", self.pods())
     }
 
     /// Returns a query that counts the scrape targets of Prometheus.

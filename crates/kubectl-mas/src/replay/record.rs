@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use autoscaler_core::{Quantity, Replicas, Seconds};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::grid::Grid;
 use super::queries::ReplicaQuery;
@@ -70,8 +70,12 @@ pub(super) async fn read(
     Ok((None, given.unwrap_or_else(|| assumed(missing))))
 }
 
-/// Describes the last change of an HPA's bounds. `selectors` has the name and the series of each bound.
-pub(super) async fn bounds_change(mut ranges: Ranges<'_>, selectors: &[(&str, String)]) -> Result<Option<String>> {
+/// Returns the time and a description of the last change of an HPA's bounds. `selectors` has the name and the series of
+/// each bound.
+pub(super) async fn bounds_change(
+    mut ranges: Ranges<'_>,
+    selectors: &[(&str, String)],
+) -> Result<Option<(Timestamp, String)>> {
     let mut latest = None;
     for (name, selector) in selectors {
         let counts = counts(&mut ranges, name, selector).await?.unwrap_or_default();
@@ -86,9 +90,10 @@ pub(super) async fn bounds_change(mut ranges: Ranges<'_>, selectors: &[(&str, St
         }
     }
     Ok(latest.map(|(step, name, old, new)| {
-        format!(
-            "{name} changed from {old} to {new} at {} UTC",
-            clock(ranges.grid.time(step))
+        let time = ranges.grid.time(step);
+        (
+            time,
+            format!("{name} changed from {old} to {new} at {} UTC", clock(time)),
         )
     }))
 }

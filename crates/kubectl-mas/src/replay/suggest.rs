@@ -8,13 +8,14 @@ use std::collections::HashMap;
 use self::knobs::Position;
 pub(super) use self::knobs::{Knobs, WINDOW, minimums, scaled_targets};
 use super::score::Score;
+use super::timeline::to_f64;
 use crate::setting::Setting;
 
 /// The smallest saving that is worth a patch, in percent of the pod-hours.
-pub(super) const SMALLEST_SAVING: f64 = 1.0;
-/// The saving, in percent of the pod-hours, from which a little more overload is accepted.
-pub(super) const LARGE_SAVING: f64 = 10.0;
-/// The overload that a large saving may add: this fraction of the time, and of the pod-minutes.
+pub(super) const SMALLEST_SAVING: f64 = 10.0;
+/// The factor by which each further change must improve a saving, or lower an added cost.
+const GAIN_PER_CHANGE: f64 = 1.5;
+/// The overload that a saving may add: this fraction of the time, and of the pod-minutes.
 const EXTRA_OVERLOAD: f64 = 0.005;
 /// A suggestion may have this many times today's flaps, or `FLAPS_A_DAY` if that is more.
 const FLAP_FACTOR: f64 = 1.5;
@@ -55,12 +56,23 @@ const ROUNDS: usize = 2;
 
 /// Returns whether settings with this score are better than those with the score `current`.
 pub(super) fn is_worth_suggesting(score: &Score, current: &Score) -> bool {
+    score.saving(current) >= SMALLEST_SAVING && is_no_worse(score, current)
+}
+
+/// Returns a saving, reduced for each change beyond the first. So one change wins if it gives most of the gain.
+pub(super) fn merit(saving: f64, settings: &[Setting]) -> f64 {
+    let factor = GAIN_PER_CHANGE.powf(to_f64(settings.len().saturating_sub(1)));
+    if saving > 0.0 { saving / factor } else { saving * factor }
+}
+
+/// Returns whether settings with this score stay within the limits for overload and flapping.
+pub(super) fn is_no_worse(score: &Score, current: &Score) -> bool {
     let goal = Goal {
         overload: 1.0,
         extra: EXTRA_OVERLOAD,
         keeps_targets: false,
     };
-    score.saving(current) >= SMALLEST_SAVING && goal.passes_final_check(score, current)
+    goal.passes_final_check(score, current)
 }
 
 /// Returns whether settings with this score remove at least half of the overload.
@@ -97,7 +109,7 @@ pub(super) fn search(
     let mut cheaper = Vec::new();
     for goal in GOALS {
         if let Some((settings, cost)) = search.descend(goal)
-            && cost <= current.pod_hours * (1.0 - SMALLEST_SAVING / 100.0)
+            && cost < 0.0
             && !cheaper.contains(&settings)
         {
             cheaper.push(settings);
@@ -119,10 +131,9 @@ pub(super) fn search(
 struct Goal {
     /// The allowed overloaded time, as a fraction of that time with the current settings.
     overload: f64,
-    /// The further overload that is allowed for a large saving, as a fraction of the time and of the pod-minutes.
+    /// The further overload that is allowed for a saving, as a fraction of the time and of the pod-minutes.
     extra: f64,
-    /// Whether to keep the target values and the tolerances. Other target values might suit only the load of this
-    /// period, and older clusters have no `tolerance` in an HPA.
+    /// Whether to keep the target values. Others might suit only the load of this period.
     keeps_targets: bool,
 }
 
@@ -133,7 +144,7 @@ impl Goal {
     }
 
     fn is_met(self, score: &Score, current: &Score, flap_factor: f64) -> bool {
-        let extra = if score.saving(current) >= LARGE_SAVING {
+        let extra = if score.saving(current) >= SMALLEST_SAVING {
             self.extra
         } else {
             0.0
@@ -160,12 +171,12 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         let mut best = self.with_best_target(start.clone(), goal);
         for knob in (0..self.knobs.count()).cycle().take(ROUNDS * self.knobs.count()) {
             let from = best.as_ref().map_or(&start, |(position, _)| position).clone();
-            for position in self.knobs.turned(&from, knob, goal.keeps_targets) {
+            for position in self.knobs.turned(&from, knob) {
                 let found = self.with_best_target(position, goal);
                 // Accept a change only if it saves at least 0.3%, which keeps the patch short.
                 if found
                     .as_ref()
-                    .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best * 0.997))
+                    .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best - 0.3))
                 {
                     best = found;
                 }
@@ -181,7 +192,10 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
             return self.cost(&position, goal).map(|cost| (position, cost));
         }
         let (mut fits, mut fails) = (*self.knobs.percent.start() - 1, *self.knobs.percent.end() + 1);
-        let (mut stride, mut best) = (1, None::<(Position, f64)>);
+        let mut stride = 1;
+        let mut unchanged = position.clone();
+        unchanged.percent = 100;
+        let mut best = self.cost(&unchanged, goal).map(|cost| (unchanged, cost));
         while fails - fits > 1 {
             let cost = self.cost(&position, goal);
             let percent = position.percent;
@@ -206,12 +220,13 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         best
     }
 
-    /// Returns the pod-hours that these settings cost, or `None` if they miss the goal.
+    /// Returns the negative [`merit`] of these settings, or `None` if they miss the goal.
     fn cost(&mut self, position: &Position, goal: Goal) -> Option<f64> {
-        let tried = self.tried.entry(self.knobs.settings(position));
+        let settings = self.knobs.settings(position);
+        let tried = self.tried.entry(settings.clone());
         let score = (*tried.or_insert_with_key(|settings| (self.replay)(settings)))?;
         // Leave a margin for the flaps, as `GOALS` does for the overload.
         goal.is_met(&score, &self.current, 0.9 * FLAP_FACTOR)
-            .then_some(score.pod_hours)
+            .then(|| -merit(score.saving(&self.current), &settings))
     }
 }

@@ -7,7 +7,6 @@ use super::conclusion::{changed_settings, conclusion, effect};
 use super::holdout::Search;
 use super::outcome::{Identity, Outcome};
 use super::score::Score;
-use super::suggest::SMALLEST_SAVING;
 use super::trial::Suggestion;
 use super::trust::{NOISE, Trust};
 use crate::text::{counted, figure, percent};
@@ -140,8 +139,11 @@ fn trust_text(outcome: &Outcome) -> String {
         ));
     }
     if outcome.bounds_change.is_some() {
-        sentences.push("To replay only the present bounds, pass the time of their change as --since.".to_owned());
-    } else if !trust.trusted {
+        sentences.push(
+            "Only the time since the bounds changed is compared. To replay only that, pass its start as --since."
+                .to_owned(),
+        );
+    } else if !trust.trusted && !outcome.diagnosis.problem.prevents_search() {
         sentences.push(
             "The settings may have been different, or another writer set the replicas: try a later --since.".to_owned(),
         );
@@ -162,6 +164,7 @@ fn search_blocks(search: &Search, outcome: &Outcome) -> Vec<Block> {
     };
     let mut blocks = vec![Block::Heading("Cheaper settings"), Block::Text(how)];
     if !search.suggestions.is_empty() {
+        blocks.push(Block::Text("The table has the scores on that later data:".to_owned()));
         let numbered = search.suggestions.iter().zip(1..);
         let numbered = numbered.map(|(it, number)| (format!("{number}"), it.score));
         blocks.push(table(
@@ -172,9 +175,9 @@ fn search_blocks(search: &Search, outcome: &Outcome) -> Vec<Block> {
         ));
     }
     for (suggestion, number) in search.suggestions.iter().zip(1..) {
-        blocks.push(Block::Text(format!("{number}. {}.", describe(suggestion))));
+        blocks.push(Block::Text(format!("{number}. {}.", describe(&suggestion.overall()))));
         if !is_in_headline(suggestion, outcome) {
-            blocks.extend(edit_blocks(suggestion, outcome));
+            blocks.extend(edit_blocks(&suggestion.overall(), outcome));
         }
     }
     blocks.extend(
@@ -198,17 +201,14 @@ fn forecast_blocks(search: &Search, outcome: &Outcome) -> Vec<Block> {
         return Vec::new();
     }
     let best = search.suggestions.first().map_or(0.0, Suggestion::saving);
-    let better = search
-        .with_forecast
-        .as_ref()
-        .filter(|it| it.saving() >= best + SMALLEST_SAVING);
+    let better = search.with_forecast.as_ref().filter(|it| it.saving() >= best + 1.0);
     let text = match (search.no_forecast, better) {
         (Some(why), _) => format!("The search did not try a forecast: {why}."),
         (None, None) => "The search found nothing to gain from adding or removing a forecast.".to_owned(),
-        (None, Some(it)) => format!("{} {}.", it.changes.join(", "), effect(it, outcome)),
+        (None, Some(it)) => format!("{} {}.", it.changes.join(", "), effect(&it.overall(), outcome)),
     };
     let mut blocks = vec![Block::Heading("With a forecast"), Block::Text(text)];
-    blocks.extend(better.into_iter().flat_map(|it| edit_blocks(it, outcome)));
+    blocks.extend(better.into_iter().flat_map(|it| edit_blocks(&it.overall(), outcome)));
     blocks
 }
 

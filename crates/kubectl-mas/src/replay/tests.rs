@@ -1,6 +1,7 @@
 //! Tests the replay on fixed data, from the simulation to the summary. `tests/apiserver/plugin` tests it against a real
 //! Prometheus.
 
+mod advice;
 mod diagnoses;
 mod planning;
 
@@ -248,7 +249,7 @@ fn suggestion_is_rejected_if_it_is_worse_on_the_last_third_of_the_data() {
 fn search_finds_cheaper_settings_despite_fixed_fields_or_load_above_max_replicas() {
     let parts = [(20, 5), (10, 500), (40, 5), (10, 500), (10, 5)];
     let case = Case::new(
-        &json!({"minReplicas": 10}),
+        &json!({"minReplicas": 9}),
         &["behavior.scaleDown.stabilizationWindowSeconds=200"],
         &[(50, 5), (40, 5)],
     );

@@ -41,6 +41,28 @@ pub(super) struct Load {
 /// The load of each metric, by metric name, and the results of the query of [`CAP`].
 pub(super) type Loads = BTreeMap<String, Load>;
 
+/// Replacement totals, by metric name.
+pub(super) type Totals = BTreeMap<String, Vec<Sample>>;
+
+/// Returns the loads with these totals in place of their own.
+pub(super) fn with_totals(loads: &Loads, totals: &Totals) -> Loads {
+    let mut loads = loads.clone();
+    for (name, load) in &mut loads {
+        if let Some(totals) = totals.get(name) {
+            load.totals.clone_from(totals);
+        }
+    }
+    loads
+}
+
+/// The error for a query of the autoscaler that had no series in the whole period.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(super) struct NoSeries {
+    pub(super) metric: String,
+    pub(super) message: String,
+}
+
 /// The key of `spec.maxReplicasFrom` in [`Loads`]. No metric has this name, because metric names are in lower case.
 pub(super) const CAP: &str = "maxReplicasFrom";
 
@@ -89,6 +111,19 @@ pub(super) struct Requests {
     pub(super) gib: Option<f64>,
 }
 
+pub(super) const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
+
+impl Requests {
+    /// Returns the request of `cpu` in cores, or of `memory` in bytes.
+    pub(super) fn of(self, resource: &str) -> Option<f64> {
+        if resource == "cpu" {
+            self.cores
+        } else {
+            Some(self.gib? * GIB)
+        }
+    }
+}
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Timeline {
     pub(super) grid: Grid,
@@ -110,6 +145,12 @@ pub(super) struct Timeline {
     pub(super) total_queries: BTreeMap<String, TotalQuery>,
     /// The last change of the HPA's bounds in the scored period, as a sentence without its full stop.
     pub(super) bounds_change: Option<String>,
+    /// The step of that change, or 0.
+    pub(super) bounds_changed_at: usize,
+    /// For each utilization whose request has changed, its totals relative to the request of their time.
+    pub(super) by_past_requests: Totals,
+    /// For each CPU metric, its totals without the start-up of pods, if any pod started.
+    pub(super) without_start_up: Totals,
     /// Messages about data that is missing or incomplete.
     pub(super) missing: Vec<String>,
 }
@@ -141,6 +182,11 @@ impl Timeline {
     /// Returns the length of the scored period.
     pub(super) fn minutes(&self) -> f64 {
         self.grid.minutes(to_f64(self.counted.len()))
+    }
+
+    /// Returns the scored steps in which the autoscaler had today's bounds. Only there can a replay match the record.
+    pub(super) fn comparable(&self) -> Range<usize> {
+        self.counted.start.max(self.bounds_changed_at)..self.counted.end
     }
 
     pub(super) fn recorded(&self, step: usize) -> Option<ReplicaCount> {

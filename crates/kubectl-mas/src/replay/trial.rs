@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::choose::Choice;
 use super::forecasts::{self, Forecasts};
-use super::need::Need;
+use super::need::{Need, needs};
 use super::score::Score;
 use super::simulate::Simulation;
 use super::timeline::{Loads, ReplicaCounts, Timeline};
@@ -43,6 +43,9 @@ pub(super) struct Suggestion {
     pub(super) patches_original: bool,
     #[serde(skip)]
     pub(super) raises_target: bool,
+    /// The reason why a budget may prevent every eviction at the lower minimum of these settings.
+    #[serde(skip)]
+    pub(super) budget_doubt: Option<&'static str>,
     #[serde(skip)]
     pub(super) needs_time_zone: bool,
     #[serde(flatten)]
@@ -50,6 +53,9 @@ pub(super) struct Suggestion {
     /// The score of the present settings on the same steps.
     #[serde(skip)]
     pub(super) baseline: Score,
+    /// The score and the baseline of the whole period.
+    #[serde(skip)]
+    overall: [Score; 2],
     #[serde(skip)]
     pub(super) replica_counts: ReplicaCounts,
 }
@@ -84,9 +90,19 @@ pub(super) enum WithForecast {
 }
 
 impl Suggestion {
-    /// Returns the saved pod-hours in percent.
+    /// Returns the saved pod-hours of the whole period, in percent.
     pub(super) fn saving(&self) -> f64 {
-        self.score.saving(&self.baseline)
+        self.overall[0].saving(&self.overall[1])
+    }
+
+    /// Returns this suggestion with the scores of the whole period.
+    pub(super) fn overall(&self) -> Self {
+        let [score, baseline] = self.overall;
+        Self {
+            score,
+            baseline,
+            ..self.clone()
+        }
     }
 
     pub(super) fn sets(&self, field: &str) -> bool {
@@ -96,7 +112,25 @@ impl Suggestion {
     }
 }
 
-impl Data<'_> {
+impl<'a> Data<'a> {
+    /// Returns the recorded replica counts if they belong to this autoscaler, and else the replayed ones.
+    pub(super) fn real_counts(self) -> &'a ReplicaCounts {
+        match &self.timeline.record {
+            Some(record) if self.choice.changed.is_none() => &record.replica_counts,
+            Some(_) | None => self.present,
+        }
+    }
+
+    /// Returns the needs of some metrics. `includes` gets `None` for the metric of `spec.queue`.
+    pub(super) fn needs_of(self, includes: impl Fn(Option<&Metric>) -> bool) -> Vec<Option<Need>> {
+        let present = &self.choice.present;
+        let mut policy = present.policy.clone();
+        policy
+            .metrics
+            .retain(|own| includes(present.metrics.iter().find(|it| it.name() == own.name)));
+        needs(&policy, self.present_loads, self.timeline)
+    }
+
     pub(super) fn present_score(self, steps: Range<usize>) -> Score {
         let bounds = self.choice.present.policy.bounds;
         Score::new(self.present, self.needs, bounds, self.timeline, steps)
@@ -178,15 +212,19 @@ impl Data<'_> {
         let Choice { named, .. } = self.choice;
         let mut tried = variant.apply(self.choice.base(), settings)?;
         let mut replica_counts = self.simulation(&tried, variant).run(steps.end)?;
-        let score = Score::new(
-            &replica_counts,
-            self.needs,
-            tried.policy.bounds,
-            self.timeline,
-            steps.clone(),
-        );
+        let judged = self.judged_steps(variant, steps.end);
+        let [score, whole] = [&steps, &judged].map(|steps| {
+            Score::new(
+                &replica_counts,
+                self.needs,
+                tried.policy.bounds,
+                self.timeline,
+                steps.clone(),
+            )
+        });
+        let lowers_minimum = tried.policy.bounds.lowest() < named.policy.bounds.lowest();
         // The plot must not show the days on which a new forecast had no history yet.
-        replica_counts[..self.judged_steps(variant, steps.end).start].fill(None);
+        replica_counts[..judged.start].fill(None);
         if tried.kind == SCALED_OBJECT {
             // Make the patch set the interval that was replayed. Otherwise the converted object would keep KEDA's
             // `pollingInterval`, which `convert` writes to this field.
@@ -212,13 +250,19 @@ impl Data<'_> {
             patches_original: edit.patches_original,
             raises_target: metrics.any(|(new, old)| amount(new) > amount(old)),
             needs_time_zone,
+            budget_doubt: if lowers_minimum {
+                self.choice.budgets.doubt
+            } else {
+                None
+            },
+            overall: [whole, self.present_score(judged)],
             score,
             baseline: self.present_score(steps),
             replica_counts,
         })
     }
 
-    fn simulation<'a>(&'a self, autoscaler: &'a Autoscaler, variant: &'a Variant) -> Simulation<'a> {
+    fn simulation(self, autoscaler: &'a Autoscaler, variant: &'a Variant) -> Simulation<'a> {
         Simulation {
             autoscaler,
             loads: &variant.loads,

@@ -61,7 +61,7 @@ impl Trust {
                 .min_by_key(|replicas| replicas.abs_diff(recorded))?;
             Some((f64::from(recorded), f64::from(nearest) - f64::from(recorded)))
         };
-        let offs: Vec<_> = timeline.counted.clone().filter_map(off).collect();
+        let offs: Vec<_> = timeline.comparable().filter_map(off).collect();
         let replicas = offs
             .iter()
             .map(|(replicas, _)| *replicas)
@@ -69,10 +69,10 @@ impl Trust {
         let percent =
             |of: fn(f64) -> f64| 100.0 * offs.iter().map(|(_, off)| of(*off)).sum::<f64>() / replicas.max(1.0);
         let (deviation_percent, cost_difference_percent) = (percent(f64::abs), percent(|off| off));
-        let recorded: Vec<_> = changes(&record.replica_counts, timeline.counted.clone()).collect();
+        let recorded: Vec<_> = changes(&record.replica_counts, timeline.comparable()).collect();
         let is_missed = |(step, _, to): &&(usize, u32, u32)| changes(replayed, near(*step)).all(|(.., own)| own != *to);
         let missed: Vec<_> = recorded.iter().filter(is_missed).collect();
-        let recorded_percent = 100.0 * to_f64(offs.len()) / to_f64(timeline.counted.len());
+        let recorded_percent = 100.0 * to_f64(offs.len()) / to_f64(timeline.comparable().len());
         let unexplained = |step: usize| {
             let recorded = record.replica_counts[step]?.replicas;
             let counts = replays.iter().flat_map(|replay| &replay[near(step)]).flatten();
@@ -81,11 +81,11 @@ impl Trust {
                 recorded.abs_diff(recorded.clamp(counts.clone().min()?, counts.max()?)),
             ))
         };
-        let unexplained: f64 = timeline.counted.clone().filter_map(unexplained).sum();
+        let unexplained: f64 = timeline.comparable().filter_map(unexplained).sum();
         let unexplained_percent = 100.0 * unexplained / replicas.max(1.0);
         // Almost any replay is close to a nearly constant replica count, so also require about as many changes.
         let moves_alike = replays.iter().any(|replay| {
-            let own = changes(replay, timeline.counted.clone()).count();
+            let own = changes(replay, timeline.comparable()).count();
             own.max(recorded.len()) <= 2 * own.min(recorded.len()) + 2
         });
         Some(Self {

@@ -4,137 +4,63 @@ use std::collections::BTreeMap;
 
 use autoscaler_api::convert::Calendar;
 
-use super::{Diagnosis, Problem, Severity};
+use super::{Diagnosis, OVERLOAD, Problem, Severity, maximum};
 use crate::metric::Metric;
-use crate::replay::need::{Need, needs};
-use crate::replay::score::Score;
-use crate::replay::timeline::{CAP, ReplicaCounts, changes, to_f64};
+use crate::replay::need::Need;
+use crate::replay::timeline::{CAP, changes, to_f64, with_totals};
 use crate::replay::trial::Data;
-use crate::setting::Setting;
 use crate::text::{duration, percent};
 
 const DAY_IN_MINUTES: f64 = 24.0 * 60.0;
-/// The least overload, in minutes, that can be a risk.
-const FEW_MINUTES: f64 = 5.0;
 /// The load per Ready pod, in percent of the target value, from which pods count as late. Ordinary scale-ups begin a
 /// little above the tolerance.
 const CLEAR_OVERLOAD: f64 = 120.0;
-/// The room that a new maximum leaves above the highest load.
-const HEADROOM: f64 = 1.2;
+/// The default scale-down window, in seconds.
+const DEFAULT_WINDOW: u32 = 300;
 
-/// Returns the needs of the metrics that show the load, if there are any. Memory does not, because it may never fall.
-pub(in crate::replay) fn load_needs(data: Data<'_>) -> Option<Vec<Option<Need>>> {
-    let shows_load = |metric: &Metric| !metric.depends_on_replicas() && !metric.is_memory() && !metric.is_a_schedule();
-    let has_load = data.choice.present.metrics.iter().any(shows_load);
-    has_load.then(|| needs_of(data, shows_load))
+/// Returns the needs of the metrics that show the load, if there are any. They leave out the start-up of pods.
+pub(super) fn load_needs(data: Data<'_>) -> Option<Vec<Option<Need>>> {
+    let present_loads = &with_totals(data.present_loads, &data.timeline.without_start_up);
+    let has_load = data.choice.present.metrics.iter().any(Metric::shows_load);
+    has_load.then(|| Data { present_loads, ..data }.needs_of(|metric| metric.is_some_and(Metric::shows_load)))
 }
 
-/// Returns the most serious risk, if there is one. `load` is the data with the [`load_needs`].
-pub(in crate::replay) fn find(data: Data<'_>, load: Option<Data<'_>>) -> Option<Diagnosis> {
+/// Returns the most serious risk, if there is one. `load` is the data with the [`load_needs`]. If the replay does not
+/// match the record, a risk must show in the record too.
+pub(super) fn find(data: Data<'_>, load: Option<Data<'_>>, is_mismatch: bool) -> Option<Diagnosis> {
     let memory = held_by_memory(data);
     // Memory that never falls exceeds any maximum.
-    let by_any_metric = if memory.is_none() {
-        limited_by_any_metric(data)
+    let by_other_metric = if memory.is_none() {
+        maximum::limited_by_other_metric(data)
     } else {
         None
     };
-    let risks = [
-        load.and_then(limited),
-        by_any_metric,
-        load.and_then(late),
-        flapping(data),
-        memory,
-    ];
+    let confirmed = |find: fn(Data<'_>) -> Option<Diagnosis>, data: Data<'_>| {
+        if is_mismatch {
+            find(Data {
+                present: data.real_counts(),
+                ..data
+            })?;
+        }
+        find(data)
+    };
+    let mut late = load.and_then(|load| confirmed(late, load));
+    let mut flapping = confirmed(flapping, data);
+    // With a short window, pods are late because they have just been removed.
+    if let Some(flapping) = &mut flapping
+        && data.choice.base().policy.scale_down.window.get() < DEFAULT_WINDOW
+        && let Some(late) = late.take()
+    {
+        flapping.severity = late.severity;
+    }
+    let risks = [load.and_then(maximum::limited), by_other_metric, late, flapping, memory];
     risks.into_iter().flatten().min_by_key(|risk| risk.severity)
-}
-
-/// Returns the recorded replica counts if they belong to this autoscaler, and else the replayed ones.
-fn real_counts(data: Data<'_>) -> &ReplicaCounts {
-    match &data.timeline.record {
-        Some(record) if data.choice.changed.is_none() => &record.replica_counts,
-        Some(_) | None => data.present,
-    }
-}
-
-fn needs_of(data: Data<'_>, includes: impl Fn(&Metric) -> bool) -> Vec<Option<Need>> {
-    let present = &data.choice.present;
-    let mut policy = present.policy.clone();
-    policy.metrics = present
-        .metrics
-        .iter()
-        .filter(|it| includes(it))
-        .map(|it| it.policy.clone())
-        .collect();
-    needs(&policy, data.present_loads, data.timeline)
-}
-
-/// Returns how serious it is that something happened for some minutes. The shares of the time are those from which it
-/// is a warning, and critical.
-fn severity(data: Data<'_>, minutes: f64, [warning, critical]: [f64; 2]) -> Option<Severity> {
-    let share = minutes / data.timeline.minutes();
-    if minutes < FEW_MINUTES || share < warning {
-        return None;
-    }
-    Some(if share < critical {
-        Severity::Warning
-    } else {
-        Severity::Critical
-    })
-}
-
-fn limited(load: Data<'_>) -> Option<Diagnosis> {
-    let Score {
-        minutes,
-        minutes_beyond_maximum: beyond,
-        ..
-    } = load.score(load.present);
-    let severity = severity(load, beyond, [0.002, 0.01])?;
-    let max = load.choice.base().policy.bounds.max();
-    let most = highest_load(load);
-    let finding = format!(
-        "The load needed up to {} replicas, and more than the maximum of {max} for {} of the time.",
-        most.ceil(),
-        percent(beyond, minutes)
-    );
-    let higher = (most * HEADROOM).ceil().max(f64::from(max.get()) + 1.0);
-    Some(Diagnosis {
-        solution: vec![Setting::new("maxReplicas", higher)],
-        ..Diagnosis::new(severity, Problem::LimitedByMaximum, finding)
-    })
-}
-
-/// Needs more evidence than [`limited`], because every burst of jobs makes a queue's length ask for more than the
-/// maximum. Such a metric does not show how many replicas would suffice either.
-fn limited_by_any_metric(data: Data<'_>) -> Option<Diagnosis> {
-    let Score {
-        minutes,
-        minutes_beyond_maximum: beyond,
-        ..
-    } = data.score(data.present);
-    let severity = severity(data, beyond, [0.1, 0.25])?;
-    let max = data.choice.base().policy.bounds.max();
-    let finding = format!(
-        "A metric asked for more than the maximum of {max} for {} of the time.",
-        percent(beyond, minutes)
-    );
-    Some(Diagnosis {
-        solution: vec![Setting::new("maxReplicas", max.get().saturating_mul(2))],
-        ..Diagnosis::new(severity, Problem::LimitedByMaximum, finding)
-    })
-}
-
-/// Returns the replicas that the load needed at the target value, apart from the highest thousandth of the time.
-fn highest_load(load: Data<'_>) -> f64 {
-    let needs = load.needs[load.timeline.counted.clone()].iter().flatten();
-    let mut loads: Vec<f64> = needs.map(|need| need.at_target(load.timeline)).collect();
-    loads.sort_unstable_by(|one, other| other.total_cmp(one));
-    loads.get(loads.len() / 1_000).copied().unwrap_or_default()
 }
 
 fn late(load: Data<'_>) -> Option<Diagnosis> {
     let steps = late_steps(load);
     let minutes = load.timeline.grid.minutes(to_f64(steps.len()));
-    let severity = severity(load, minutes, [0.02, 0.1]);
+    let severity = Severity::from_minutes(load.timeline, minutes, OVERLOAD);
     if let Some(rise) = repeated_rise(load, &steps) {
         let diagnosis = Diagnosis::new(severity.unwrap_or(Severity::Warning), Problem::LateForRise, rise);
         return Some(diagnosis.with_advice("schedule a higher minimum before the rise"));
@@ -205,7 +131,7 @@ fn flapping(data: Data<'_>) -> Option<Diagnosis> {
     let is_queue = data.choice.base().metrics.iter().any(Metric::is_a_queue);
     // Only the record shows how a metric reacted to the replicas.
     let counts = if data.choice.why_no_saving().is_some() {
-        real_counts(data)
+        data.real_counts()
     } else {
         data.present
     };
@@ -233,7 +159,7 @@ fn flapping(data: Data<'_>) -> Option<Diagnosis> {
 fn held_by_memory(data: Data<'_>) -> Option<Diagnosis> {
     let base = data.choice.base();
     let counted = data.timeline.counted.clone();
-    let counts = real_counts(data);
+    let counts = data.real_counts();
     let days = data.timeline.minutes() / DAY_IN_MINUTES;
     let scale_downs = changes(counts, counted.clone())
         .filter(|(_, from, to)| to < from)
@@ -241,7 +167,7 @@ fn held_by_memory(data: Data<'_>) -> Option<Diagnosis> {
     if days < 0.99 || to_f64(scale_downs) > days / 3.0 {
         return None;
     }
-    let memory = needs_of(data, Metric::is_memory);
+    let memory = data.needs_of(|metric| metric.is_some_and(Metric::is_memory));
     let holds = |step: &usize| {
         let (Some(need), Some(count)) = (memory[*step], counts[*step]) else {
             return false;

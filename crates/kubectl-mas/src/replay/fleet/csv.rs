@@ -9,7 +9,8 @@ use super::row::{Replay, Row};
 use crate::text::one_line;
 
 const HEAD: &str = "cluster,namespace,name,severity,diagnosis,change,finding,notes,matches,minutes,overloaded_minutes,\
-                    flaps,pod_hours,cores,gib,money_per_month,saved_pod_hours,saved_cores,saved_gib,saved_money_per_month";
+                    flaps,pod_hours,cores,gib,money_per_month,saved_pod_hours,saved_cores,saved_gib,saved_money_per_month,\
+                    recorded_overloaded_minutes";
 
 /// Matches text that a spreadsheet may read as a formula, a number, a truth value or a date.
 static NOT_TEXT: LazyLock<Regex> = LazyLock::new(|| {
@@ -29,29 +30,34 @@ pub(super) fn text(fleet: &Fleet) -> String {
 fn line(fleet: &Fleet, row: &Row) -> Vec<String> {
     let cluster = fleet.cluster.as_deref().unwrap_or_default();
     let mut cells = [cluster, &row.namespace, &row.short_name].map(cell).to_vec();
+    let reason = row.reason.as_deref().unwrap_or_default();
+    if let Some(verdict) = &row.verdict {
+        // Some spreadsheets do not read CSV as UTF-8.
+        let change = verdict.changes.join(", ").replace('→', "->");
+        cells.extend(
+            [
+                verdict.severity.name(),
+                verdict.problem.title(),
+                &change,
+                &verdict.finding,
+            ]
+            .map(cell),
+        );
+    } else {
+        cells.extend(["", "not replayed", "", reason].map(cell));
+    }
     let Some(replay @ Replay { score, .. }) = &row.replay else {
-        cells.extend(["", "not replayed", "", row.reason.as_deref().unwrap_or_default()].map(cell));
         cells.resize(HEAD.split(',').count(), String::new());
         return cells;
     };
-    // Some spreadsheets do not read CSV as UTF-8.
-    let change = replay.changes.join(", ").replace('→', "->");
-    let notes = replay.notes.join("; ");
-    let texts = [
-        replay.severity.name(),
-        replay.problem.title(),
-        &change,
-        &replay.finding,
-        &notes,
-        replay.matches(),
-    ];
-    cells.extend(texts.map(cell));
+    cells.extend([&replay.notes.join("; "), replay.matches()].map(cell));
     let mut numbers = vec![Some(score.minutes), Some(score.short_minutes), Some(score.flaps.into())];
     for cost in [Some(replay.cost), replay.net_saving()] {
         numbers.extend(cost.map_or([None; 4], |it| {
             [Some(it.pod_hours), it.cores, it.gib, it.money_per_month]
         }));
     }
+    numbers.push(replay.recorded_short_minutes);
     cells.extend(
         numbers
             .into_iter()

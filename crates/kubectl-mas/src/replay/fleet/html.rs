@@ -25,14 +25,14 @@ pub(super) fn page(fleet: &Fleet) -> String {
     let mut sections = Vec::new();
     for (number, row) in fleet.autoscalers.iter().enumerate() {
         rows.push(table_row(row, number));
-        if let Some(replay) = &row.replay {
+        if let (Some(verdict), Some(replay)) = (&row.verdict, &row.replay) {
             let title = escaped(&format!(
                 "{} {}: {}",
                 row.namespace,
                 row.short_name,
-                replay.problem.title()
+                verdict.problem.title()
             ));
-            let badge = badge(replay.severity, "");
+            let badge = badge(verdict.severity, "");
             sections.push(format!(
                 "<section id=a{number}><h2>{badge} {title}</h2>\n{}</section>\n",
                 replay.section
@@ -53,7 +53,7 @@ pub(super) fn page(fleet: &Fleet) -> String {
         ),
         rows.concat(),
         "</table>\n<h2>Namespaces</h2>\n".to_owned(),
-        page::table(&fleet.namespace_table()),
+        page::table(&fleet.namespace_table(true)),
         format!("<p class=legend>{}</p>\n", escaped(&fleet.legend())),
         sections.concat(),
     ];
@@ -67,22 +67,27 @@ fn badge(severity: Severity, prefix: &str) -> String {
 }
 
 fn table_row(row: &Row, number: usize) -> String {
-    let name = escaped(&row.short_name);
+    let name = element("span", &row.short_name);
     let namespace = element("small", &row.namespace);
-    let Some(replay) = &row.replay else {
+    let Some(verdict) = &row.verdict else {
         let reason = element("small", row.reason.as_deref().unwrap_or_default());
         return format!("<tr><td></td><th>{name}{namespace}</th><td colspan=5>not replayed{reason}</td></tr>\n");
     };
-    let changes: String = replay.changes.iter().map(|change| element("b", change)).collect();
+    let badge = badge(verdict.severity, "");
+    let diagnosis = element("b", verdict.problem.title()) + &element("small", &verdict.finding);
+    let changes: String = verdict.changes.iter().map(|change| element("b", change)).collect();
+    let Some(replay) = &row.replay else {
+        return format!(
+            "<tr><td>{badge}</td><th>{name}{namespace}</th><td>{diagnosis}</td><td class=change>{changes}</td>\
+             <td colspan=3>not replayed</td></tr>\n"
+        );
+    };
     let notes: String = replay.notes.iter().map(|note| element("small", note)).collect();
     format!(
-        "<tr><td>{}</td><th><a href=#a{number}>{name}</a>{namespace}</th><td>{}{}</td><td class=change>{changes}{notes}</td>\
+        "<tr><td>{badge}</td><th><a href=#a{number}>{name}</a>{namespace}</th><td>{diagnosis}</td><td class=change>{changes}{notes}</td>\
          <td class=cost>{}</td><td data-title=overloaded>{}</td><td data-title='replay matches'>{}</td></tr>\n",
-        badge(replay.severity, ""),
-        element("b", replay.problem.title()),
-        element("small", &replay.finding),
         cost_cell(replay),
-        replay.share(replay.score.short_minutes),
+        replay.share(replay.overloaded_minutes()),
         replay.matches(),
     )
 }

@@ -7,7 +7,7 @@ use super::prices::{Cost, Prices};
 use super::row::Row;
 use super::totals::Totals;
 use crate::replay::diagnosis::Severity;
-use crate::text::{counted, figure, percent};
+use crate::text::{counted, figure, percent, shortened};
 use crate::time::clock;
 
 /// The result, as `-o json` prints it.
@@ -41,7 +41,7 @@ pub(super) fn amounts(cost: Cost) -> Vec<String> {
 
 impl Fleet {
     /// Returns the table of the namespaces, with its headings.
-    pub(super) fn namespace_table(&self) -> Vec<Vec<String>> {
+    pub(super) fn namespace_table(&self, is_wide: bool) -> Vec<Vec<String>> {
         let has_prices = self.prices.core_hour.is_some();
         let mut head = vec![
             "namespace",
@@ -58,7 +58,7 @@ impl Fleet {
             head.push("saves per month");
         }
         let amount = |amount: Option<f64>| amount.map_or("-".to_owned(), figure);
-        let mut rows = vec![head.into_iter().map(str::to_owned).collect()];
+        let mut rows: Vec<Vec<String>> = vec![head.into_iter().map(str::to_owned).collect()];
         for totals in &self.namespaces {
             let Totals { cost, saved, .. } = totals;
             let mut cells = vec![
@@ -73,6 +73,18 @@ impl Fleet {
             }
             rows.push(cells);
         }
+        if !is_wide {
+            let head = rows[0].clone();
+            for row in &mut rows {
+                let mut titles = head.iter();
+                row.retain(|_| {
+                    titles
+                        .next()
+                        .is_some_and(|it| !it.ends_with("GiB") && !it.ends_with("pod-hours"))
+                });
+                row[0] = shortened(&row[0], 40);
+            }
+        }
         rows
     }
 
@@ -81,12 +93,16 @@ impl Fleet {
         let Totals {
             replayed, not_replayed, ..
         } = self.totals;
+        let starts = self
+            .autoscalers
+            .iter()
+            .filter_map(|row| Some(row.replay.as_ref()?.since));
         let cluster = self.cluster.as_ref().map(|name| format!(" in the cluster {name}"));
         format!(
             "Replayed {replayed} of {} autoscalers{}, from {} to {} UTC.",
             replayed + not_replayed,
             cluster.unwrap_or_default(),
-            clock(self.since),
+            clock(starts.min().unwrap_or(self.since)),
             clock(self.until)
         )
     }
@@ -127,8 +143,8 @@ impl Fleet {
         let mut sentences = vec![
             format!("The data is from {}.", self.prometheus),
             "Overloaded is the share of the time in which the load per Ready pod exceeded the target value plus the \
-             tolerance, or --capacity. Matches says whether the replay agrees with the recorded replicas. Cores and GiB \
-             are the pods' requests, averaged over the period."
+             tolerance, or --capacity: as recorded, or else as replayed. A negative saving is a cost. Cores and GiB are \
+             the pods' requests, averaged over the period."
                 .to_owned(),
         ];
         if let (Some(core), Some(gib)) = (self.prices.core_hour, self.prices.gib_hour) {
@@ -137,7 +153,7 @@ impl Fleet {
             ));
         }
         sentences.push(if self.suggests {
-            "The search measures a saving on the last third of the period, and applies it to the whole.".to_owned()
+            "The search validates a change on the last third of the period.".to_owned()
         } else {
             "--suggest searches for further savings.".to_owned()
         });

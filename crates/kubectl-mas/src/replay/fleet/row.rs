@@ -1,14 +1,15 @@
 //! What the report of many autoscalers keeps of each.
 
-use std::cmp::Ordering;
+use std::cmp::{Ordering, Reverse};
 
 use anyhow::Result;
+use jiff::Timestamp;
 use serde::Serialize;
 
 use super::prices::{Cost, Prices};
 use crate::manifest::Manifest;
 use crate::replay::conclusion::{cautions, conclusion};
-use crate::replay::diagnosis::{Problem, Severity};
+use crate::replay::diagnosis::{Diagnosis, Problem, Severity};
 use crate::replay::outcome::{Identity, Outcome};
 use crate::replay::score::Score;
 use crate::selection::Name;
@@ -23,6 +24,9 @@ pub(super) struct Row {
     name: String,
     /// The reason why the autoscaler was not replayed.
     pub(super) reason: Option<String>,
+    /// The diagnosis. An autoscaler that does not scale can have one without a replay.
+    #[serde(flatten)]
+    pub(super) verdict: Option<Verdict>,
     #[serde(flatten)]
     pub(super) replay: Option<Replay>,
     #[serde(skip)]
@@ -34,13 +38,33 @@ pub(super) struct Row {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Replay {
+pub(super) struct Verdict {
     pub(super) severity: Severity,
     pub(super) problem: Problem,
     pub(super) finding: String,
     /// What to change, as "old → new".
     #[serde(rename = "whatToChange")]
     pub(super) changes: Vec<String>,
+}
+
+impl From<Diagnosis> for Verdict {
+    fn from(it: Diagnosis) -> Self {
+        Self {
+            severity: it.severity,
+            problem: it.problem,
+            finding: it.finding,
+            changes: it.changes,
+        }
+    }
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Replay {
+    /// The time at which the data begins.
+    pub(super) since: Timestamp,
+    /// The overloaded minutes of the recorded replicas.
+    pub(super) recorded_short_minutes: Option<f64>,
     /// The change as YAML and as a command, if it can be written as such.
     yaml: Option<String>,
     command: Option<String>,
@@ -68,9 +92,8 @@ pub(super) struct Replay {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Saving {
-    /// The saving in the part of the period on which the change was judged.
+    /// The saving in percent of the cost.
     percent: f64,
-    /// That percentage of the cost of the whole period.
     #[serde(flatten)]
     pub(super) cost: Cost,
     settings: Vec<Setting>,
@@ -78,13 +101,14 @@ pub(super) struct Saving {
 }
 
 impl Row {
-    pub(super) fn new(manifest: &Manifest, replay: Result<Replay>, is_counted: bool) -> Self {
+    pub(super) fn new(manifest: &Manifest, verdict: Option<Verdict>, replay: Result<Replay>, is_counted: bool) -> Self {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
         Self {
             namespace,
             kind,
             name,
             reason: replay.as_ref().err().map(|error| format!("{error:#}")),
+            verdict,
             replay: replay.ok(),
             short_name: Name::of(manifest).to_string(),
             is_counted,
@@ -94,19 +118,15 @@ impl Row {
     /// Orders rows by severity. Within one, orders risks by their overload, savings by their size, and the others by
     /// their cost.
     pub(super) fn by_urgency(&self, other: &Self) -> Ordering {
-        let (Some(own), Some(other)) = (&self.replay, &other.replay) else {
-            return other.replay.is_some().cmp(&self.replay.is_some());
+        let severity = |row: &Self| Some(Reverse(row.verdict.as_ref()?.severity));
+        let weight = |row: &Self| {
+            let it = row.replay.as_ref()?;
+            let is_risk = row.verdict.as_ref()?.severity <= Severity::Warning;
+            let overload = if is_risk { it.overloaded_minutes() } else { 0.0 };
+            Some((overload, it.saving.as_ref().map(|it| it.cost.rank()), it.cost.rank()))
         };
-        let weight = |it: &Replay| {
-            let overload = if it.severity <= Severity::Warning {
-                it.score.short_minutes
-            } else {
-                0.0
-            };
-            (overload, it.saving.as_ref().map(|it| it.cost.rank()), it.cost.rank())
-        };
-        let by_weight = weight(other).partial_cmp(&weight(own)).unwrap_or(Ordering::Equal);
-        own.severity.cmp(&other.severity).then(by_weight)
+        let by_weight = weight(other).partial_cmp(&weight(self)).unwrap_or(Ordering::Equal);
+        severity(other).cmp(&severity(self)).then(by_weight)
     }
 }
 
@@ -115,14 +135,19 @@ impl Replay {
         let diagnosis = &outcome.diagnosis;
         let suggestion = diagnosis.suggestion.as_ref();
         let score = outcome.changed.as_ref().unwrap_or(&outcome.present).score;
-        let cost = Cost::new(&score, outcome.requests, prices);
+        // A replay that does not match says nothing about the real cost.
+        let paid = match &outcome.recorded {
+            Some(recorded) if outcome.is_mismatch() => recorded.score,
+            _ => score,
+        };
+        let cost = Cost::new(&paid, outcome.requests, prices);
         let mut saving = None;
         let mut added_cost = None;
         if outcome.no_saving.is_none()
             && let Some(suggestion) = suggestion
         {
             let percent = suggestion.saving();
-            if percent > 0.0 {
+            if percent > 0.0 && !outcome.is_mismatch() {
                 saving = Some(Saving {
                     percent,
                     cost: cost.times(percent / 100.0),
@@ -142,17 +167,19 @@ impl Replay {
         notes.extend(outcome.bounds_change.clone());
         if let Some(why) = &outcome.no_saving {
             notes.push(format!("no saving is estimated, because {why}"));
-        } else if suggests && outcome.search.is_none() {
+        } else if suggests && outcome.search.is_none() && !outcome.is_mismatch() && !diagnosis.problem.prevents_search()
+        {
             notes.push("too little data for --suggest".to_owned());
+        }
+        if outcome.is_mismatch() && suggestion.is_some() {
+            notes.push("the replay does not match the recorded replicas".to_owned());
         }
         if outcome.follows_a_queue && diagnosis.problem != Problem::OscillatingQueue {
             notes.push("consider spec.queue".to_owned());
         }
         Self {
-            severity: diagnosis.severity,
-            problem: diagnosis.problem,
-            finding: diagnosis.finding.clone(),
-            changes: diagnosis.changes.clone(),
+            since: outcome.since,
+            recorded_short_minutes: outcome.recorded.as_ref().map(|it| it.score.short_minutes),
             yaml: suggestion.map(|it| it.yaml.clone()),
             command: suggestion.and_then(|it| it.command.clone()),
             notes,
@@ -172,6 +199,11 @@ impl Replay {
     pub(super) fn net_saving(&self) -> Option<Cost> {
         let saved = self.saving.as_ref().map(|it| it.cost);
         saved.or(self.added_cost.map(|it| it.times(-1.0)))
+    }
+
+    /// Returns the recorded overload, or without a record the replayed one.
+    pub(super) fn overloaded_minutes(&self) -> f64 {
+        self.recorded_short_minutes.unwrap_or(self.score.short_minutes)
     }
 
     /// Formats some minutes as a share of the period.

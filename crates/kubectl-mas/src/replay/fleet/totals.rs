@@ -35,12 +35,14 @@ impl Totals {
             ..Self::default()
         };
         for row in rows {
+            if let Some(verdict) = &row.verdict {
+                *totals.severities.entry(verdict.severity).or_default() += 1;
+            }
             let Some(replay) = &row.replay else {
                 totals.not_replayed += 1;
                 continue;
             };
             totals.replayed += 1;
-            *totals.severities.entry(replay.severity).or_default() += 1;
             if row.is_counted {
                 totals.cost = totals.cost.plus(replay.cost);
                 totals.short_minutes += replay.score.short_minutes;

@@ -10,11 +10,9 @@ use super::{Gatherer, is_empty};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 use crate::replay::queries::usage_metric;
-use crate::replay::timeline::{Requests, Sample, TotalQuery};
+use crate::replay::timeline::{GIB, Requests, Sample, TotalQuery};
 use crate::text::figure;
 use crate::workload::{has_pod_level_request, measured, request, total_request};
-
-const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 
 /// The shortest range of a CPU rate over samples that lack cAdvisor's timestamps.
 const SHORTEST_CPU_RANGE: SignedDuration = SignedDuration::from_mins(3);
@@ -22,7 +20,7 @@ const SHORTEST_CPU_RANGE: SignedDuration = SignedDuration::from_mins(3);
 const SCRAPE_JITTER: SignedDuration = SignedDuration::from_millis(200);
 
 impl Gatherer<'_> {
-    /// Fetches the total CPU or memory usage. For a `Utilization` target, divides it by the request of one pod.
+    /// Fetches the total CPU or memory usage. For a `Utilization` target, divides it by today's request of one pod.
     pub(super) async fn resource(
         &mut self,
         autoscaler: &Autoscaler,
@@ -39,13 +37,25 @@ impl Gatherer<'_> {
             .target
             .is_some_and(|target| target.kind() == TargetKind::Utilization)
         {
-            for (total, request) in totals
-                .iter_mut()
-                .zip(self.requests(autoscaler, resource, container).await?)
+            let requests = self.requests(autoscaler, resource, container).await?;
+            let latest = requests.iter().rev().flatten().next().copied().unwrap_or(unit);
+            let query = self.queries(autoscaler).request(resource, container);
+            unit = *self.todays_requests.entry(query).or_insert(latest);
+            let divided = |total: &Sample, request: f64| total.map(|used| Quantity::from_f64(used.as_f64() / request));
+            if requests
+                .iter()
+                .flatten()
+                .any(|request| (request / unit - 1.0).abs() > 0.01)
             {
-                *total = total.map(|used| Quantity::from_f64(used.as_f64() / request?));
-                unit = request.unwrap_or(unit);
+                let past = totals
+                    .iter()
+                    .zip(&requests)
+                    .map(|(total, request)| divided(total, request.unwrap_or(unit)));
+                self.by_past_requests
+                    .entry(metric.name().to_owned())
+                    .or_insert(past.collect());
             }
+            totals = totals.iter().map(|total| divided(total, unit)).collect();
         }
         let given = self.hints.query(metric).map(str::to_owned);
         let query = given.unwrap_or_else(|| self.queries(autoscaler).total_cpu(container));
@@ -140,7 +150,9 @@ impl Gatherer<'_> {
         // kube-state-metrics has no series for a request of the whole pod.
         if container.is_some() || !self.workload.is_some_and(|it| has_pod_level_request(it, resource)) {
             let query = self.queries(autoscaler).request(resource, container);
-            let recorded = self.fetch(&format!("the {resource} requests"), &query).await?;
+            let recorded = self
+                .fetch_by_minute(&format!("the {resource} requests"), &query)
+                .await?;
             if !is_empty(&recorded) {
                 return Ok(recorded.iter().map(|it| it.number().map(Quantity::as_f64)).collect());
             }

@@ -3,12 +3,14 @@
 use std::ops::RangeInclusive;
 
 use autoscaler_api::v1beta1::Schedule;
-use autoscaler_core::{Quantity, ScalingRules, SelectPolicy};
+use autoscaler_core::{ScalingRules, SelectPolicy};
 use serde_json::{Value, json};
 
 use crate::autoscaler::Autoscaler;
 use crate::manifest::SCALED_OBJECT;
 use crate::metric::Metric;
+use crate::replay::budgets::Budgets;
+use crate::replay::choose::Choice;
 use crate::replay::need::Need;
 use crate::setting::{Setting, field};
 
@@ -37,12 +39,8 @@ pub(super) struct Position {
 
 impl Knobs {
     /// Lists the spec fields that the search may change. Omits the fields that the user has fixed with `--set`.
-    pub(in crate::replay) fn new(
-        autoscaler: &Autoscaler,
-        set: &[Setting],
-        needs: &[Option<Need>],
-        capacity: u32,
-    ) -> Self {
+    pub(in crate::replay) fn new(choice: &Choice, needs: &[Option<Need>], capacity: u32) -> Self {
+        let autoscaler = choice.base();
         let policy = &autoscaler.policy;
         let up = &policy.scale_up;
         let down = &policy.scale_down;
@@ -51,16 +49,9 @@ impl Knobs {
             let others = values.iter().filter(|value| **value != current);
             others.map(|value| Setting::new(field, value)).collect::<Vec<_>>()
         };
-        let tolerances = |field: &str, rules: &ScalingRules| {
-            let others = ["0.02", "0.05", "0.08", "0.1"]
-                .into_iter()
-                .filter(|value| value.parse::<Quantity>().ok() != Some(rules.tolerance));
-            others.map(|value| Setting::new(field, value)).collect()
-        };
         let mut values = vec![
             others(WINDOW, down.window.get(), &[60, 120, 180, 300, 600, 900, 1800]),
-            tolerances("behavior.scaleUp.tolerance", up),
-            others("minReplicas", min, &minimums(autoscaler, needs)),
+            others("minReplicas", min, &minimums(autoscaler, &choice.budgets, needs)),
             others(
                 "behavior.scaleUp.stabilizationWindowSeconds",
                 up.window.get(),
@@ -79,9 +70,8 @@ impl Knobs {
                 down,
                 &[&[("Percent", 100, 15)], &[("Percent", 25, 60), ("Pods", 1, 60)]],
             ),
-            tolerances("behavior.scaleDown.tolerance", down),
         ];
-        let is_free = |setting: &Setting| set.iter().all(|given| !given.overlaps(setting));
+        let is_free = |setting: &Setting| choice.settings.iter().all(|given| !given.overlaps(setting));
         values.retain(|values| values.first().is_some_and(is_free));
         let mut targets = targets(autoscaler);
         targets.retain(|(field, amount)| is_free(&Setting::new(field, amount)));
@@ -106,11 +96,8 @@ impl Knobs {
     }
 
     /// Returns a copy of `from` for each other value of the spec field `knob`. The value in the current spec comes
-    /// first. With `keeps_targets`, the tolerances stay too.
-    pub(super) fn turned(&self, from: &Position, knob: usize, keeps_targets: bool) -> Vec<Position> {
-        if keeps_targets && self.values[knob][0].is_tolerance() {
-            return Vec::new();
-        }
+    /// first.
+    pub(super) fn turned(&self, from: &Position, knob: usize) -> Vec<Position> {
         let values = [None].into_iter().chain((0..self.values[knob].len()).map(Some));
         let with = |value| {
             let mut position = from.clone();
@@ -147,9 +134,9 @@ impl Knobs {
 }
 
 /// Returns the values of `minReplicas` to try: some below the current one, and the replicas that the load needs most of
-/// the time. Never goes below 2, because those replicas provide availability. Returns none with `spec.membership`,
-/// because the minimum may protect a quorum.
-pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>]) -> Vec<u32> {
+/// the time. Never goes below 2, because those replicas provide availability, nor so low that a budget prevents every
+/// eviction. Returns none with `spec.membership`, because the minimum may protect a quorum.
+pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, budgets: &Budgets, needs: &[Option<Need>]) -> Vec<u32> {
     let min = autoscaler.policy.bounds.lowest().get();
     let max = autoscaler.policy.bounds.max().get();
     // KEDA scales to zero between its cron periods only while `minReplicaCount` is 0.
@@ -161,8 +148,9 @@ pub(in crate::replay) fn minimums(autoscaler: &Autoscaler, needs: &[Option<Need>
     let mut needed: Vec<u32> = needs.iter().flatten().map(|need| need.replicas).collect();
     needed.sort_unstable();
     let usual = [4, 2].map(|part| needed.get(needed.len() / part).copied().unwrap_or(min));
-    let mut all = [&[2, min / 2, min - 1, min + 1][..], &usual].concat();
-    all.retain(|other| (min.min(2)..=max).contains(other));
+    let least = (2..min).find(|other| budgets.blocking(*other).is_none()).unwrap_or(min);
+    let mut all = [&[least, min / 2, min - 1, min + 1][..], &usual].concat();
+    all.retain(|other| (least..=max).contains(other));
     all.sort_unstable();
     all.dedup();
     all
@@ -242,7 +230,11 @@ mod tests {
             let triggers = json!([{"type": "cron", "metadata": cron}, cpu]);
             let spec = json!({"minReplicaCount": min, "maxReplicas": null, "metrics": null, "triggers": triggers});
             let autoscaler = Autoscaler::from_manifest(&manifest(SCALED_OBJECT, "web", &spec)).unwrap();
-            assert_eq!(minimums(&autoscaler, &[]).is_empty(), !is_searched, "{min}");
+            assert_eq!(
+                minimums(&autoscaler, &Budgets::default(), &[]).is_empty(),
+                !is_searched,
+                "{min}"
+            );
         }
     }
 

@@ -92,9 +92,8 @@ fn replay_with_a_shorter_window_than_the_record_is_not_trusted() {
 }
 
 #[rstest]
-#[case::too_small_a_saving(99.5, 10.0, 20, false)]
-#[case::small_saving(98.0, 10.0, 30, true)]
-#[case::small_saving_with_more_overload(98.0, 11.0, 20, false)]
+#[case::too_small_a_saving(91.0, 10.0, 20, false)]
+#[case::smallest_saving(90.0, 10.0, 30, true)]
 #[case::large_saving_with_a_little_more_overload(75.0, 17.0, 20, true)]
 #[case::large_saving_with_much_more_overload(75.0, 18.0, 20, false)]
 #[case::two_flaps_too_many(75.0, 5.0, 32, true)]
