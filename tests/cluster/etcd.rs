@@ -83,6 +83,9 @@ async fn m8_etcd_scales_from_3_to_5_to_3_and_through_a_short_pulse_without_losin
         assert_eq!(ns.written_replicas("etcd"), [2, 3, 4, 5, 4, 3, 4, 3]);
         let last = ns.get("MetricAutoscaler", "etcd").await["status"]["membership"]["lastResult"].to_string();
         assert!(last.contains("scaled down from 4 to 3"), "{last}");
+        // The namespace's deletion may remove the RoleBinding first, and the next test would see a denied request.
+        let delete = ["delete", "mas", "etcd", "-n", &ns.namespace];
+        ns.installation.kubectl(&delete).await;
     })
     .await;
 }
