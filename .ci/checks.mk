@@ -46,7 +46,8 @@ SEMVER_CHECKS := $(CACHE)/tools/$(CARGO_SEMVER_CHECKS)/bin/cargo-semver-checks
 
 $(SEMVER_CHECKS):
 	@echo "building cargo-semver-checks (once, about 10 minutes on two cores)"
-	@$(CARGO) install --locked --quiet --debug --root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
+	@$(CARGO) install --locked --quiet --debug --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false \
+		--root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
 
 # As a minor release, because a new minor version before 1.0 would otherwise allow every break.
 .PHONY: semver
