@@ -170,17 +170,10 @@ async fn only_real_limits_among_untidy_autoscalers_get_a_patch() {
     let sidecar = table.lines().find(|line| line.contains("sidecar")).unwrap();
     assert!(sidecar.contains("76%") || sidecar.contains("77%"), "{sidecar}");
 
-    let (_, longer, _) = mas(
-        &[
-            "replay",
-            "-f-",
-            "-nshop",
-            "--since=3d",
-            &format!("--prometheus={}", prometheus.url()),
-        ],
-        list.to_string().as_bytes(),
-    )
-    .await;
+    // The heading has the period with data, not the one that was asked for.
+    let two = json!({"kind": "List", "items": manifests[..2]}).to_string();
+    let command = format!("replay -f - -n shop --since=3d --prometheus={}", prometheus.url());
+    let (_, longer, _) = mas(&command.split(' ').collect::<Vec<_>>(), two.as_bytes()).await;
     let asked = jiff::Timestamp::now() - Duration::from_hours(72);
     assert!(
         longer.contains("Replayed") && !longer.contains(&asked.strftime("from %F").to_string()),
