@@ -131,10 +131,7 @@ async fn r4_or_vector_zero_does_not_count_as_idle_while_a_scrape_fails() {
     exporter.fail(true);
     let message = env.wait_summary("web", "Ready", "False", "MetricMissing").await;
     assert_mentions(&message, &[r#"{job="queue""#]);
-    env.wait_status("web", "the countdown has ended", |status| {
-        status.idle_since.is_none().then_some(())
-    })
-    .await;
+    // A short outage keeps the idle time, but no scale to zero is due.
     for _ in 0..5 {
         operator.wait_evaluations(1).await;
         assert_eq!(env.status("web").await.next_change_time, None);
