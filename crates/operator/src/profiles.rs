@@ -14,7 +14,7 @@ use autoscaler_api::{MembershipProfile, SpecError};
 use autoscaler_member_client::{Compiled, built_in};
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject};
-use kube::runtime::watcher;
+use kube_runtime::watcher;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio_util::sync::CancellationToken;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kube::api::Api;
 use kube::core::{ApiResource, DynamicObject};
-use kube::runtime::watcher::{self, Event};
+use kube_runtime::watcher::{self, Event};
 use tokio::sync::watch;
 use tokio::time::Instant;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use autoscaler_api::{MetricAutoscaler, Mode};
 use autoscaler_core::Continuity;
 use kube::core::{ApiResource, DynamicObject};
-use kube::runtime::watcher::{Config, Event};
+use kube_runtime::watcher::{Config, Event};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;

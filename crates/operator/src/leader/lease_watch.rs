@@ -11,7 +11,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Api;
-use kube::runtime::watcher::{self, watch_object};
+use kube_runtime::watcher::{self, watch_object};
 use tokio::time::Instant;
 
 use super::backoff;

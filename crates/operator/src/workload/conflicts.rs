@@ -14,8 +14,8 @@ use autoscaler_api::{GROUP, KIND, ScaleTargetRef, VERSION};
 use autoscaler_core::Bounds;
 use jiff::Timestamp;
 use kube::core::{ApiResource, GroupVersionKind};
-use kube::runtime::watcher;
 use kube::{Client, discovery};
+use kube_runtime::watcher;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind, Selector, SelectorExt};
-use kube::runtime::watcher;
+use kube_runtime::watcher;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::discovery::Scope;
-use kube::runtime::watcher;
 use kube::{Client, discovery};
+use kube_runtime::watcher;
 use tokio_util::sync::CancellationToken;
 
 use super::view::{Shape, TargetView};
