@@ -50,6 +50,15 @@ async fn each_action_logs_one_json_line_without_tokens_or_queries() {
         "{}",
         warnings[0]
     );
+    for line in &lines {
+        if let Some(name) = line["name"].as_str() {
+            assert_eq!(
+                line["span"]["autoscaler"],
+                format!("{}/{name}", env.namespace),
+                "{line}"
+            );
+        }
+    }
     let text = lines.iter().map(Value::to_string).collect::<String>();
     for secret in ["dG9wIHNlY3JldA", "sum(", "rate(load"] {
         assert!(!text.contains(secret), "{secret} is in the log");

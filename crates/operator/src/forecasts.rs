@@ -10,6 +10,7 @@ use autoscaler_promql::{PlannedQuery, Prometheus};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
 use tokio_util::task::AbortOnDropHandle;
+use tracing::Instrument;
 
 /// The age at which a history is fetched again. That leaves two hours for retries before the forecaster expires.
 const REFRESH: SignedDuration = LIFETIME.saturating_sub(SignedDuration::from_hours(2));
@@ -176,7 +177,7 @@ fn start_fetch(request: Request<'_>, now: Timestamp) -> AbortOnDropHandle<Result
     let policy = request.policy.clone();
     let query = request.query.clone();
     let Request { horizon, client, .. } = request;
-    AbortOnDropHandle::new(tokio::spawn(async move {
+    let fetch = async move {
         let period = horizon.history_period(now);
         let samples = client?.history(&query, period).await?;
         Ok(Forecaster::learn(
@@ -184,7 +185,8 @@ fn start_fetch(request: Request<'_>, now: Timestamp) -> AbortOnDropHandle<Result
             &Minutes::new(&policy, period, samples),
             now,
         ))
-    }))
+    };
+    AbortOnDropHandle::new(tokio::spawn(fetch.in_current_span()))
 }
 
 #[cfg(test)]

@@ -41,6 +41,15 @@ const NOT_FOUND_DELAY: Duration = Duration::from_mins(5);
 const TICK_GRANULARITY_MS: u64 = 100;
 
 /// Runs one autoscaler until it is deleted or `stop` is cancelled. Returns true if all of its writes have ended.
+///
+/// The span has the highest level, so that it also applies with `--log-level error`. Its field cannot be called
+/// `name`, because a JSON line uses that key for the span's own name.
+#[tracing::instrument(
+    name = "reconcile",
+    level = "error",
+    skip_all,
+    fields(autoscaler = %format_args!("{}/{}", autoscaler.snapshot.namespace, autoscaler.snapshot.name))
+)]
 pub(crate) async fn run(
     context: Arc<Context>,
     mut autoscaler: Box<Autoscaler>,

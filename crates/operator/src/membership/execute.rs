@@ -22,6 +22,7 @@ use kube::Api;
 use kube::api::Patch;
 use serde_json::Value;
 use tokio_util::task::AbortOnDropHandle;
+use tracing::Instrument;
 
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::member_check::{MemberCheck, reader};
@@ -423,7 +424,7 @@ async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -> Option<Ab
     // The request must time out before `inFlightSeconds` end, because no leader waits for it after that (M15).
     let is_in_time = move |timeout| clock.boot().since(stored_at) + timeout <= in_flight;
     let may_send = Box::new(move |timeout| guard.may_write() && is_in_time(timeout));
-    Some(AbortOnDropHandle::new(tokio::spawn(async move {
+    let act = async move {
         let request = ActRequest {
             profile: &profile.compiled,
             cluster: &cluster,
@@ -431,7 +432,8 @@ async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -> Option<Ab
             effect,
         };
         members.act(request, may_send).await
-    })))
+    };
+    Some(AbortOnDropHandle::new(tokio::spawn(act.in_current_span())))
 }
 
 /// Returns whether the API server confirms that the member has no pod.

@@ -13,6 +13,7 @@ use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
+use tracing::Instrument;
 
 use self::lookup::Lookup;
 use super::pods::TargetPod;
@@ -127,10 +128,11 @@ impl Shortage {
         }
         self.lookup.get_or_insert_with(|| {
             let lookup = Lookup::new(targets, subject);
-            AbortOnDropHandle::new(tokio::spawn(async move {
+            let find = async move {
                 sleep(delay).await;
                 lookup.find_cause().await
-            }))
+            };
+            AbortOnDropHandle::new(tokio::spawn(find.in_current_span()))
         });
     }
 }
