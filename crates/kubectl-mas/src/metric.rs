@@ -117,6 +117,13 @@ impl Metric {
             .is_some_and(|query| query.plan() == Err(&PlanError::NoSeries))
     }
 
+    /// Returns whether the query has a result without any series, as `... or vector(0)` does.
+    pub(crate) fn has_default(&self) -> bool {
+        self.query
+            .as_ref()
+            .is_some_and(|query| query.plan().is_ok_and(|plan| plan.has_constant))
+    }
+
     /// Returns whether the query returns a quantile of a histogram.
     pub(crate) fn is_a_quantile(&self) -> bool {
         self.query

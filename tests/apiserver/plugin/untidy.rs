@@ -171,9 +171,8 @@ async fn only_real_limits_among_untidy_autoscalers_get_a_patch() {
     assert!(sidecar.contains("76%") || sidecar.contains("77%"), "{sidecar}");
 
     // The heading has the period with data, not the one that was asked for.
-    let two = json!({"kind": "List", "items": manifests[..2]}).to_string();
     let command = format!("replay -f - -n shop --since=3d --prometheus={}", prometheus.url());
-    let (_, longer, _) = mas(&command.split(' ').collect::<Vec<_>>(), two.as_bytes()).await;
+    let (_, longer, _) = mas(&command.split(' ').collect::<Vec<_>>(), list.to_string().as_bytes()).await;
     let asked = jiff::Timestamp::now() - Duration::from_hours(72);
     assert!(
         longer.contains("Replayed") && !longer.contains(&asked.strftime("from %F").to_string()),
@@ -208,6 +207,41 @@ async fn only_real_limits_among_untidy_autoscalers_get_a_patch() {
     }
     assert_eq!(fleet["totals"]["savedPodHours"], 0.0);
     assert_eq!(fleet["totals"]["severities"]["critical"], 6);
+}
+
+/// Before its series existed, the query returns 0, which would look like a week of idle pods.
+#[tokio::test]
+async fn default_value_before_the_first_series_gives_no_saving() {
+    let mut shop = Shop::default();
+    shop.series("requests{app='web'}", ALWAYS, |_| 780.0);
+    let prometheus = Prometheus::start(shop.options).await.unwrap();
+    let trigger =
+        json!({"type": "prometheus", "metadata": {"query": "sum(requests) or vector(0)", "threshold": "100"}});
+    let spec = json!({"scaleTargetRef": {"name": "web"}, "minReplicaCount": 8, "triggers": [trigger]});
+    let object = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": spec});
+    let outcome = replayed(&prometheus, &object, &["--since=2d"]).await.unwrap();
+    assert_eq!(outcome["diagnosis"]["problem"], "Healthy", "{}", outcome["diagnosis"]);
+    assert!((470.0..490.0).contains(&outcome["present"]["minutes"].as_f64().unwrap()));
+}
+
+#[tokio::test]
+async fn scaled_object_whose_hpa_cannot_read_its_metric_is_not_scaling() {
+    let mut shop = Shop::default();
+    shop.series("requests{app='web'}", ALWAYS, |_| 780.0);
+    let prometheus = Prometheus::start(shop.options).await.unwrap();
+    let trigger = json!({"type": "prometheus", "metadata": {"query": "sum(requests)", "threshold": "100"}});
+    let spec = json!({"scaleTargetRef": {"name": "web"}, "triggers": [trigger]});
+    let object = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": spec});
+    let owner = json!({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web"});
+    let condition = json!({"type": "ScalingActive", "status": "False", "reason": "FailedGetExternalMetric"});
+    let owned = json!({"metadata": {"name": "keda-hpa-web", "ownerReferences": [owner]}, "status": {"conditions": [condition]}});
+    let list = json!({"kind": "List", "items": [object, patched(hpa("web"), &owned)]});
+    let outcome = replayed(&prometheus, &list, &["--since=2h"]).await.unwrap();
+    assert_eq!(outcome["diagnosis"]["problem"], "NotScaling", "{outcome}");
+    assert_contains(
+        outcome["diagnosis"]["finding"].as_str().unwrap(),
+        "FailedGetExternalMetric",
+    );
 }
 
 #[tokio::test]

@@ -171,12 +171,14 @@ impl<'a> Gatherer<'a> {
     }
 
     /// Returns the first step with data. Ignores queries that depend only on the time, because they always have a
-    /// value. A missing series counts as data (zero load) only once the workload exists.
+    /// value. A missing series, or the 0 of `or vector(0)`, counts as data (zero load) only once the workload exists.
     fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
         let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
-        let mut measured: Vec<_> = measured.map(|metric| &loads[metric.name()].totals).collect();
+        let mut measured: Vec<_> = measured
+            .map(|it| (&loads[it.name()].totals, it.has_default()))
+            .collect();
         if present.spec.queue.is_some() {
-            measured.push(&loads[QUEUE].totals);
+            measured.push((&loads[QUEUE].totals, false));
         }
         let is_recorded = |step: usize| {
             self.record
@@ -184,8 +186,21 @@ impl<'a> Gatherer<'a> {
                 .is_some_and(|record| record.replica_counts[step].is_some())
         };
         let is_idle = |step: usize| scraping.get(step) == Some(&true) && is_recorded(step);
-        let has_number = |step: usize| measured.is_empty() || measured.iter().any(|load| load[step].number().is_some());
-        let first = (0..self.ranges.grid.steps).find(|step| has_number(*step) || is_idle(*step));
+        let has_number = |step: usize, default_counts: bool| {
+            measured.is_empty()
+                || measured
+                    .iter()
+                    .any(|(totals, has_default)| match totals[step].number() {
+                        Some(Quantity::ZERO) if *has_default => default_counts,
+                        number => number.is_some(),
+                    })
+        };
+        let mut steps = 0..self.ranges.grid.steps;
+        let first = steps
+            .clone()
+            .find(|step| has_number(*step, is_recorded(*step)) || is_idle(*step));
+        // A query that has returned only its default is replayed anyway, so that the diagnosis can report that.
+        let first = first.or_else(|| steps.find(|step| has_number(*step, true)));
         first.ok_or_else(|| {
             let message = format!(
                 "no metric has a value in that period. {}",

@@ -78,8 +78,7 @@ fn query_without_series(data: Data<'_>) -> Option<Diagnosis> {
     let present = &data.choice.present;
     let counted = &data.timeline.counted;
     for metric in present.metrics.iter().filter(|it| present.has_own_query(it)) {
-        // With `or vector(0)`, such a query returns 0.
-        let has_default = metric.query.as_ref()?.plan().is_ok_and(|plan| plan.has_constant);
+        let has_default = metric.has_default();
         let is_absent =
             |total: &Sample| *total == Sample::Missing || has_default && total.number() == Some(Quantity::ZERO);
         let when = match data.present_loads[metric.name()]
