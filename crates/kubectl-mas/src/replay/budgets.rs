@@ -1,12 +1,58 @@
 //! Finds the replica counts at which the `PodDisruptionBudget`s of a workload still allow an eviction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
-use kube::core::{Selector, SelectorExt};
-use serde_json::Value;
+use kube::ResourceExt;
+use kube::core::{DynamicObject, Selector, SelectorExt};
+use serde_json::{Value, json};
 
-pub(super) const BUDGET: &str = "PodDisruptionBudget";
+use crate::cluster::Cluster;
+use crate::manifest::Manifest;
+
+const BUDGET: &str = "PodDisruptionBudget";
+
+/// The budgets that could be read.
+pub(super) struct AllBudgets {
+    by_namespace: HashMap<String, Vec<Value>>,
+    /// The reason why there may be others.
+    doubt: Option<&'static str>,
+}
+
+impl AllBudgets {
+    pub(super) fn from_manifests(manifests: &[Manifest]) -> Self {
+        let mut by_namespace = HashMap::<String, Vec<Value>>::new();
+        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
+            let namespace = budget.identity()[0].to_owned();
+            by_namespace.entry(namespace).or_default().push(budget.object.clone());
+        }
+        Self {
+            by_namespace,
+            doubt: Some("only the PodDisruptionBudgets in the files were read"),
+        }
+    }
+
+    pub(super) async fn read_cluster(&mut self, cluster: &Cluster, all_namespaces: bool) {
+        let keep = |it: &DynamicObject| {
+            let budget = json!({"metadata": {"name": it.name_any()}, "spec": it.data["spec"]});
+            (it.namespace().unwrap_or_default(), budget)
+        };
+        let listed = cluster.pages(("policy", "v1", BUDGET), all_namespaces, None, keep);
+        let Ok(Some(budgets)) = listed.await else {
+            self.doubt = Some("the PodDisruptionBudgets could not be listed");
+            return;
+        };
+        self.doubt = None;
+        for (namespace, budget) in budgets {
+            self.by_namespace.entry(namespace).or_default().push(budget);
+        }
+    }
+
+    pub(super) fn of(&self, namespace: &str, workload: Option<&Value>) -> Budgets {
+        let all = self.by_namespace.get(namespace).map_or(&[][..], Vec::as_slice);
+        Budgets::new(all, workload, self.doubt)
+    }
+}
 
 /// The budgets that select the pods of one workload.
 #[derive(Debug, Default)]
@@ -18,7 +64,7 @@ pub(super) struct Budgets {
 
 impl Budgets {
     /// Chooses among the budgets of the workload's namespace. If its labels are unknown, each may select its pods.
-    pub(super) fn new(all: &[Value], workload: Option<&Value>, doubt: Option<&'static str>) -> Self {
+    fn new(all: &[Value], workload: Option<&Value>, doubt: Option<&'static str>) -> Self {
         let labels = workload.map(|it| it["spec"]["template"]["metadata"]["labels"].clone());
         let labels: Option<BTreeMap<String, String>> = labels.and_then(|it| serde_json::from_value(it).ok());
         let mut selecting = Vec::new();

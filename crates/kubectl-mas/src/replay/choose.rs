@@ -6,11 +6,9 @@ use std::collections::{HashMap, HashSet};
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::KIND;
 use autoscaler_core::Policy;
-use kube::ResourceExt;
-use kube::core::DynamicObject;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::budgets::{BUDGET, Budgets};
+use super::budgets::{AllBudgets, Budgets};
 use crate::autoscaler::Autoscaler;
 use crate::cluster::Cluster;
 use crate::convert::{Effect, TENANT_FIELDS};
@@ -143,31 +141,20 @@ pub(super) struct Workloads<'a> {
     /// The HPA of each `ScaledObject`.
     hpas: HashMap<Identity<'a>, &'a Manifest>,
     missing_targets: HashSet<Identity<'a>>,
-    /// The `PodDisruptionBudget`s of each namespace.
-    budgets: HashMap<String, Vec<Value>>,
-    /// The reason why there may be further budgets.
-    budget_doubt: Option<&'static str>,
+    budgets: AllBudgets,
 }
 
 impl<'a> Workloads<'a> {
     pub(super) fn new(manifests: &'a [Manifest]) -> Self {
         let mut writers: Vec<_> = manifests.iter().filter(|it| it.is_autoscaler() && it.acts()).collect();
         writers.sort_by_key(|it| precedence(it));
-        let mut budgets = HashMap::<String, Vec<Value>>::new();
-        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
-            budgets
-                .entry(budget.identity()[0].to_owned())
-                .or_default()
-                .push(budget.object.clone());
-        }
         Self {
             hpas: manifests
                 .iter()
                 .filter_map(|it| Some((it.scaled_object()?, it)))
                 .collect(),
             missing_targets: HashSet::new(),
-            budgets,
-            budget_doubt: Some("only the PodDisruptionBudgets in the files were read"),
+            budgets: AllBudgets::from_manifests(manifests),
             objects: manifests.iter().map(|it| (it.identity(), &it.object)).collect(),
             writers: writers.into_iter().rev().map(|it| (it.target(), it)).collect(),
         }
@@ -175,20 +162,7 @@ impl<'a> Workloads<'a> {
 
     /// Reads the budgets, and finds the autoscalers whose Deployment or `StatefulSet` does not exist.
     pub(super) async fn read_cluster(&mut self, cluster: &Cluster, selected: &[&'a Manifest], all_namespaces: bool) {
-        let keep = |it: &DynamicObject| {
-            let budget = json!({"metadata": {"name": it.name_any()}, "spec": it.data["spec"]});
-            (it.namespace().unwrap_or_default(), budget)
-        };
-        self.budget_doubt = Some("the PodDisruptionBudgets could not be listed");
-        if let Ok(Some(budgets)) = cluster
-            .pages(("policy", "v1", BUDGET), all_namespaces, None, keep)
-            .await
-        {
-            self.budget_doubt = None;
-            for (namespace, budget) in budgets {
-                self.budgets.entry(namespace).or_default().push(budget);
-            }
-        }
+        self.budgets.read_cluster(cluster, all_namespaces).await;
         for autoscaler in selected {
             let target = autoscaler.target();
             let version = autoscaler.object["spec"]["scaleTargetRef"]["apiVersion"]
@@ -211,7 +185,7 @@ impl<'a> Workloads<'a> {
             .copied()
             .filter(|it| it.identity() != named.identity());
         let workload = self.objects.get(&named.target()).copied().cloned();
-        let budgets = self.budgets.get(named.target()[0]).map_or(&[][..], Vec::as_slice);
+        let budgets = self.budgets.of(named.target()[0], workload.as_ref());
         let is_target_missing = self.missing_targets.contains(&named.target());
         let acting = writer.unwrap_or(named);
         let reporting = [acting].into_iter().chain(self.hpas.get(&acting.identity()).copied());
@@ -227,7 +201,7 @@ impl<'a> Workloads<'a> {
             named,
             is_target_missing,
             conditions: conditions.flatten().cloned().collect(),
-            budgets: Budgets::new(budgets, workload.as_ref(), self.budget_doubt),
+            budgets,
             workload,
             is_one_of_many: false,
         })

@@ -108,8 +108,8 @@ pub(super) fn search(
     };
     let mut cheaper = Vec::new();
     for goal in GOALS {
-        if let Some((settings, cost)) = search.descend(goal)
-            && cost < 0.0
+        if let Some((settings, merit)) = search.descend(goal)
+            && merit > 0.0
             && !cheaper.contains(&settings)
         {
             cheaper.push(settings);
@@ -165,7 +165,7 @@ struct Descent<F> {
 
 impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
     /// Optimizes one spec field at a time (coordinate descent). For each value that it tries, it also finds the best
-    /// target values. Returns the best settings and their cost.
+    /// target values. Returns the best settings and their merit.
     fn descend(&mut self, goal: Goal) -> Option<(Vec<Setting>, f64)> {
         let start = self.knobs.start();
         let mut best = self.with_best_target(start.clone(), goal);
@@ -176,41 +176,41 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
                 // Accept a change only if it saves at least 0.3%, which keeps the patch short.
                 if found
                     .as_ref()
-                    .is_some_and(|(_, cost)| best.as_ref().is_none_or(|(_, best)| *cost < best - 0.3))
+                    .is_some_and(|(_, merit)| best.as_ref().is_none_or(|(_, best)| *merit > best + 0.3))
                 {
                     best = found;
                 }
             }
         }
-        best.map(|(position, cost)| (self.knobs.settings(&position), cost))
+        best.map(|(position, merit)| (self.knobs.settings(&position), merit))
     }
 
-    /// Returns `position` with the highest target values that meet the goal, and its cost. Assumes that higher target
+    /// Returns `position` with the highest target values that meet the goal, and its merit. Assumes that higher target
     /// values cost less, but cause more overload.
     fn with_best_target(&mut self, mut position: Position, goal: Goal) -> Option<(Position, f64)> {
         if goal.keeps_targets {
-            return self.cost(&position, goal).map(|cost| (position, cost));
+            return self.merit(&position, goal).map(|merit| (position, merit));
         }
         let (mut fits, mut fails) = (*self.knobs.percent.start() - 1, *self.knobs.percent.end() + 1);
         let mut stride = 1;
         let mut unchanged = position.clone();
         unchanged.percent = 100;
-        let mut best = self.cost(&unchanged, goal).map(|cost| (unchanged, cost));
+        let mut best = self.merit(&unchanged, goal).map(|merit| (unchanged, merit));
         while fails - fits > 1 {
-            let cost = self.cost(&position, goal);
+            let merit = self.merit(&position, goal);
             let percent = position.percent;
-            if let Some(cost) = cost {
+            if let Some(merit) = merit {
                 // Accept a higher target value only if it costs less. It changes nothing while `minReplicas` determines
                 // the replica count.
-                if best.as_ref().is_none_or(|(_, best)| cost < *best) {
-                    best = Some((position.clone(), cost));
+                if best.as_ref().is_none_or(|(_, best)| merit > *best) {
+                    best = Some((position.clone(), merit));
                 }
                 fits = percent;
             } else {
                 fails = percent;
             }
             let middle = i32::midpoint(fits, fails);
-            position.percent = if cost.is_some() {
+            position.percent = if merit.is_some() {
                 middle.min(percent + stride)
             } else {
                 middle.max(percent - stride)
@@ -220,13 +220,13 @@ impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
         best
     }
 
-    /// Returns the negative [`merit`] of these settings, or `None` if they miss the goal.
-    fn cost(&mut self, position: &Position, goal: Goal) -> Option<f64> {
+    /// Returns the [`merit`] of these settings, or `None` if they miss the goal.
+    fn merit(&mut self, position: &Position, goal: Goal) -> Option<f64> {
         let settings = self.knobs.settings(position);
         let tried = self.tried.entry(settings.clone());
         let score = (*tried.or_insert_with_key(|settings| (self.replay)(settings)))?;
         // Leave a margin for the flaps, as `GOALS` does for the overload.
         goal.is_met(&score, &self.current, 0.9 * FLAP_FACTOR)
-            .then(|| -merit(score.saving(&self.current), &settings))
+            .then(|| merit(score.saving(&self.current), &settings))
     }
 }

@@ -325,6 +325,7 @@ impl MembershipState {
         let desired = actionable.map(|intent| intent.desired(last.replicas, self.past.goal));
         !last.is_healthy
             || actionable.is_some() && self.pods.leftovers != Leftovers::None
+            // Count from the permission check, so that other checks do not postpone it.
             || now.since(self.permissions_checked_at.unwrap_or(last.at)) >= STEADY_STATE_INTERVAL
             || last_replicas.is_some_and(|replicas| replicas != last.replicas)
             || desired.is_some_and(|desired| desired != last.replicas) && satisfied != intent
