@@ -2,6 +2,9 @@
 #
 # Azure's proxy cannot be limited to 127.0.0.1, and listens on the pod's address too. The chart's NetworkPolicy admits no
 # connection to its port, so use a cluster that enforces NetworkPolicies.
+#
+# According to its source code, the proxy stops refreshing its token after one failure, and still passes its health
+# check. If all queries keep failing with HTTP 401, restart the operator's pods.
 prometheus:
   url: http://127.0.0.1:8082
 serviceAccount:

@@ -162,7 +162,7 @@ reasons! {
     /// The target is scaled to zero because there is no work, and scales up when a metric is above its activationValue.
     /// Or a schedule sets maxReplicas to 0, and the target scales up when that period ends.
     ASLEEP = "Asleep", &[(Ready, True), (ScalingActive, True)],
-        "To keep a replica, set minReplicas to 1. To keep the target at zero, set mode: Paused.";
+        "To keep a replica, set minReplicas to 1, and remove any scheduled maximum of 0, which overrides it. To keep the target at zero, set mode: Paused.";
     /// No stabilization window delays a change of the replica count. The `ScalingLimited` condition shows whether
     /// something else limits the count.
     READY_FOR_NEW_SCALE = "ReadyForNewScale", &[(AbleToScale, True)], "";

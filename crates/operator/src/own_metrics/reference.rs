@@ -30,7 +30,7 @@ pub struct MetricFamily {
 }
 
 /// The maximum number of series that the operator exports per autoscaler: four replica counts and four conditions. The
-/// series for the entries of `spec.metrics` are not included.
+/// series for the entries of `spec.metrics`, and for the conditions of optional features, are not included.
 pub const SERIES_OF_AN_AUTOSCALER: usize = 8;
 
 /// The maximum number of series that the operator exports per autoscaler with `spec.membership`. Such an autoscaler
@@ -52,7 +52,8 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
     (
         "type",
         "type of the condition: `Ready`, `ScalingActive`, `AbleToScale` or `ScalingLimited`. With `spec.membership` also \
-         `MembershipHealthy` or `MembershipStable`",
+         `MembershipHealthy` or `MembershipStable`. With the matching feature also `SchedulesValid`, `ForecastAvailable`, \
+         `AbleToSelectPods`, `ReplicaCapAvailable` or `AbleToRebalance`",
     ),
     ("status", "status of the condition: `True`, `False` or `Unknown`"),
     ("reason", "[reason](reasons.md) of the condition"),

@@ -16,7 +16,8 @@ pub(super) fn markdown() -> Result<String> {
 
 Every replica of the operator serves these metrics on port 8080, path `/metrics`. Only the leader has series for individual
 autoscalers. Each autoscaler has at most {SERIES_OF_AN_AUTOSCALER} series, or {SERIES_WITH_MEMBERSHIP} with
-`spec.membership`, and {SERIES_OF_A_METRIC} more for each of its metrics. A forecast adds 2, and a queue 3. They are
+`spec.membership`, and {SERIES_OF_A_METRIC} more for each of its metrics. A forecast adds 2, and a queue 3.
+Schedules, a forecast, `busyPods`, `maxReplicasFrom` and `rebalance` each add one more for their condition. The series are
 removed with the autoscaler. No other series contains the name of one of your objects, and none contains a query or an address.
 
 Durations are in seconds, sizes in bytes. A histogram has the series `_bucket`, `_sum` and `_count`.

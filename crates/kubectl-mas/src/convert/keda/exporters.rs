@@ -162,7 +162,8 @@ fn sqs(metadata: &Value) -> Result<ExporterQuery> {
         threshold: count(metadata, "queueLength")?.unwrap_or(5).to_string(),
         activation: amount(metadata, "activationQueueLength")?,
         needs: "YACE (prometheus-community/yet-another-cloudwatch-exporter), with the statistic Maximum of these \
-                metrics. KEDA asks SQS itself, but CloudWatch is minutes late, so scaling and waking are too"
+                metrics. KEDA asks SQS itself, but CloudWatch is minutes late, so scaling is too. A target at zero can \
+                wake about 20 minutes late, so for a minimum of 0, use --keep-keda"
             .to_owned(),
         consumers: None,
     })
