@@ -30,9 +30,11 @@ const CASES: [(&str, &str, &str, &str); 7] = [
         "Flapping",
     ),
     ("search", "minReplicas: 6\n  maxReplicas: 10", "35", "MinimumTooHigh"),
+    // The peak needs 5 replicas. With a higher maximum, one noisy sample can add a sixth for a whole window, which is
+    // enough for a mismatch in so short a period.
     (
         "web",
-        "minReplicas: 2\n  maxReplicas: 10",
+        "minReplicas: 2\n  maxReplicas: 5",
         "t < 1000 ? 65 + t / 12 : 230 - t / 12",
         "Healthy",
     ),
