@@ -131,8 +131,8 @@ fn examples_have_their_documented_bounds_and_target_values() {
 }
 
 #[test]
-fn readme_shows_the_queue_of_the_example() {
-    let shown = acceptance::docs::spec_of(&acceptance::docs::marked("readme-queue"), "default");
+fn guide_shows_the_queue_of_the_example() {
+    let shown = acceptance::docs::spec_of(&acceptance::docs::marked("queue-example"), "default");
     assert_eq!(
         shown["queue"],
         example::documents("queue", "autoscaler.yaml")[0]["spec"]["queue"]

@@ -1,5 +1,5 @@
 //! Runs `kubectl mas replay` on public load traces in a real Prometheus. With `PICTURE=file.svg`, also draws the
-//! README's picture.
+//! picture of the forecast's guide.
 
 use std::process::Command;
 use std::time::Duration;
