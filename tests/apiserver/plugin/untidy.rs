@@ -209,7 +209,7 @@ async fn only_real_limits_among_untidy_autoscalers_get_a_patch() {
     assert_eq!(fleet["totals"]["severities"]["critical"], 6);
 }
 
-/// Before its series existed, the query returns 0, which would look like a week of idle pods.
+/// Before its series existed, the query returns 0, which would look like idle pods.
 #[tokio::test]
 async fn default_value_before_the_first_series_gives_no_saving() {
     let mut shop = Shop::default();
@@ -234,8 +234,8 @@ async fn scaled_object_whose_hpa_cannot_read_its_metric_is_not_scaling() {
     let object = json!({"kind": "ScaledObject", "metadata": {"name": "web"}, "spec": spec});
     let owner = json!({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web"});
     let condition = json!({"type": "ScalingActive", "status": "False", "reason": "FailedGetExternalMetric"});
-    let owned = json!({"metadata": {"name": "keda-hpa-web", "ownerReferences": [owner]}, "status": {"conditions": [condition]}});
-    let list = json!({"kind": "List", "items": [object, patched(hpa("web"), &owned)]});
+    let failing = json!({"metadata": {"name": "keda-hpa-web", "ownerReferences": [owner]}, "status": {"conditions": [condition]}});
+    let list = json!({"kind": "List", "items": [object, patched(hpa("web"), &failing)]});
     let outcome = replayed(&prometheus, &list, &["--since=2h"]).await.unwrap();
     assert_eq!(outcome["diagnosis"]["problem"], "NotScaling", "{outcome}");
     assert_contains(
