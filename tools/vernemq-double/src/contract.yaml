@@ -472,7 +472,8 @@
   - session: {at: c, client: c1}
   - publish: {at: a, client: c1, messages: [m1]}
   - kill: c
-  ask: {of: a, path: "/api/v1/cluster/leave?node={c}&--timeout=5", status: 200, json: {type: text, text: Done}}
+  # No short --timeout: VerneMQ reports a failure if the survivors take exactly that many seconds to become ready.
+  ask: {of: a, path: "/api/v1/cluster/leave?node={c}", status: 200, json: {type: text, text: Done}}
   later:
   - agree
   - messages: []
