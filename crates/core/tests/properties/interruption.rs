@@ -160,9 +160,6 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
     // A fallback that may have been active during the downtime restarts the window and the cooldown, like an observed
     // one.
     let after = policy.fallback.as_ref().map(|fallback| fallback.after.duration());
-    // While the history is uncertain, a brief metric failure counts as a lasting one.
-    let windows = policy.scale_down.window.max(policy.scale_up.window).duration();
-    let uncertain = windows.max(after.unwrap_or_default());
     let recovers = |time: SignedDuration| after.is_some_and(|after| within(evaluation.recovered, after + time));
     let limits = evaluation.decision.limits().any(|limit| match &limit.cause {
         // These limits are reported as `HistoryUncertain` (R16). The next arm also allows for grouped recommendations,
@@ -173,7 +170,8 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
             let holds = window.duration() + window.duration() / 10;
             within(evaluation.began, holds)
                 || recovers(holds)
-                || within(evaluation.recovered, uncertain + holds)
+                // While the history is uncertain, a brief metric failure counts as a lasting one.
+                || within(evaluation.uncertain_failure, holds)
                 || within(evaluation.dated, holds + settles)
         }
         // A gap ends only when its series is next seen, which may be long after the restart.

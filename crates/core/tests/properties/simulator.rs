@@ -109,6 +109,8 @@ pub(super) struct Simulator {
     began: Option<Timestamp>,
     /// The start time of the last leader that found an unrecorded replica change.
     dated: Option<Timestamp>,
+    /// The last evaluation of a metric failure that was seen while the history was uncertain.
+    uncertain_failure: Option<Timestamp>,
     /// Whether any leader started with a known data gap in its history.
     knew_a_gap: bool,
     /// Whether the last accepted status arrived late. `late_loads` counts the leaders that loaded such a status.
@@ -136,6 +138,8 @@ pub(super) struct Evaluation {
     pub(super) began: Option<SignedDuration>,
     /// The time since a leader found an unrecorded replica change, which it dated to its own start.
     pub(super) dated: Option<SignedDuration>,
+    /// The time since the end of a metric failure that was seen while the history was uncertain.
+    pub(super) uncertain_failure: Option<SignedDuration>,
     /// Whether any leader started with a known data gap, which may have ended during the downtime.
     pub(super) knew_a_gap: bool,
 }
@@ -157,6 +161,7 @@ impl Simulator {
             recovered: None,
             began: None,
             dated: None,
+            uncertain_failure: None,
             knew_a_gap: false,
             is_late: false,
             late_loads: 0,
@@ -193,6 +198,11 @@ impl Simulator {
             self.missed = Missed::Recovery;
         }
         history = decision.history.clone();
+        let is_blocked = decision.metrics().any(|step| step.blocks_since().is_some());
+        let continues = self.uncertain_failure == Some(self.now - SignedDuration::from_millis(INTERVAL));
+        if is_blocked && (continues || history.uncertain_since.is_some()) {
+            self.uncertain_failure = Some(self.now);
+        }
         self.write(&mut history, &decision, tick, crash);
         if crash.is_none() {
             self.operator = Some(history);
@@ -208,6 +218,7 @@ impl Simulator {
             recovered: ago(self.recovered),
             began: ago(self.began),
             dated: ago(self.dated),
+            uncertain_failure: ago(self.uncertain_failure),
             knew_a_gap: self.knew_a_gap,
         })
     }
