@@ -5,6 +5,7 @@
 //! can hand over cleanly. The reference operator observes the same target without gaps, so each decision can be checked
 //! against it.
 
+use autoscaler_core::decision::Basis;
 use autoscaler_core::history::{Gap, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, ChangeCause, Continuity, Decision, History, Policy, Replicas, decide};
@@ -49,8 +50,9 @@ pub(super) const CRASH_POINTS: [Crash; 6] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Missed {
     Nothing,
-    /// The operator missed that the fallback was active, which would have recommended a scale-up.
-    Fallback,
+    /// The operator missed a recommendation to scale up: that of a fallback, or of a metric that waited too long for
+    /// new replicas while another metric was unusable.
+    ScaleUp,
     /// The operator missed two or more replica changes, and knows only their sum.
     Changes,
     /// The operator missed the end of a fallback, which would have restarted the window and the cooldown.
@@ -192,7 +194,7 @@ impl Simulator {
         }
         let decision = decide(&self.policy, &seen, &history, self.now);
         if falls_back(&expected.decision) && !falls_back(&decision) {
-            self.missed = self.missed.max(Missed::Fallback);
+            self.missed = self.missed.max(Missed::ScaleUp);
         }
         if has_just_begun(&expected.decision) && !has_just_begun(&decision) {
             self.missed = Missed::Recovery;
@@ -202,6 +204,10 @@ impl Simulator {
         let continues = self.uncertain_failure == Some(self.now - SignedDuration::from_millis(INTERVAL));
         if is_blocked && (continues || history.uncertain_since.is_some()) {
             self.uncertain_failure = Some(self.now);
+        }
+        let waits_longer = self.dated.is_some() && waiting_metrics(&decision) > waiting_metrics(&expected.decision);
+        if is_blocked && waits_longer && !self.policy.scale_up.window.is_zero() {
+            self.missed = self.missed.max(Missed::ScaleUp);
         }
         self.write(&mut history, &decision, tick, crash);
         if crash.is_none() {
@@ -314,6 +320,12 @@ impl Simulator {
         };
         History::resume(stored, continuity, now, allowed_skew(self.policy.interval))
     }
+}
+
+/// Returns the number of metrics that wait for new replicas.
+fn waiting_metrics(decision: &Decision) -> usize {
+    let proposals = decision.metrics().filter_map(|step| step.proposal);
+    proposals.filter(|it| it.basis == Basis::AwaitsReplicas).count()
 }
 
 /// Returns whether the decision applies a fallback.
