@@ -6,7 +6,7 @@
 //! - Cooldowns and rate policies after several unrecorded changes, because the operator detects only their sum (R15).
 //!   Stabilization windows are still checked then.
 //! - The time after a fallback that the operator missed.
-//! - Scale-ups after the scale-up window missed a recommendation, which is the exception that R16 describes.
+//! - Scale-ups while the scale-up window lacks a recommendation, which is the exception that R16 describes.
 
 use autoscaler_core::decision::Basis;
 use autoscaler_core::{Direction, LimitCause, Policy, Reading, Replicas};

@@ -5,7 +5,6 @@
 //! can hand over cleanly. The reference operator observes the same target without gaps, so each decision can be checked
 //! against it.
 
-use autoscaler_core::decision::Basis;
 use autoscaler_core::history::{Gap, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, ChangeCause, Continuity, Decision, History, Policy, Replicas, decide};
@@ -113,6 +112,8 @@ pub(super) struct Simulator {
     dated: Option<Timestamp>,
     /// The last evaluation of a metric failure that was seen while the history was uncertain.
     uncertain_failure: Option<Timestamp>,
+    /// The time until which the scale-up window lacks a recommendation that the reference has.
+    window_incomplete_until: Timestamp,
     /// Whether any leader started with a known data gap in its history.
     knew_a_gap: bool,
     /// Whether the last accepted status arrived late. `late_loads` counts the leaders that loaded such a status.
@@ -164,6 +165,7 @@ impl Simulator {
             began: None,
             dated: None,
             uncertain_failure: None,
+            window_incomplete_until: Timestamp::MIN,
             knew_a_gap: false,
             is_late: false,
             late_loads: 0,
@@ -206,9 +208,14 @@ impl Simulator {
             self.uncertain_failure = Some(self.now);
         }
         let waits_longer = self.dated.is_some() && waiting_metrics(&decision) > waiting_metrics(&expected.decision);
-        if is_blocked && waits_longer && !self.policy.scale_up.window.is_zero() {
-            self.missed = self.missed.max(Missed::ScaleUp);
+        if is_blocked && waits_longer {
+            self.window_incomplete_until = self.now + self.policy.scale_up.window.duration();
         }
+        let missed = if self.now < self.window_incomplete_until {
+            self.missed.max(Missed::ScaleUp)
+        } else {
+            self.missed
+        };
         self.write(&mut history, &decision, tick, crash);
         if crash.is_none() {
             self.operator = Some(history);
@@ -220,7 +227,7 @@ impl Simulator {
         Some(Evaluation {
             decision,
             expected,
-            missed: self.missed,
+            missed,
             recovered: ago(self.recovered),
             began: ago(self.began),
             dated: ago(self.dated),
@@ -324,8 +331,7 @@ impl Simulator {
 
 /// Returns the number of metrics that wait for new replicas.
 fn waiting_metrics(decision: &Decision) -> usize {
-    let proposals = decision.metrics().filter_map(|step| step.proposal);
-    proposals.filter(|it| it.basis == Basis::AwaitsReplicas).count()
+    decision.metrics().filter(|step| step.awaits_replicas()).count()
 }
 
 /// Returns whether the decision applies a fallback.
