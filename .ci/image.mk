@@ -92,8 +92,8 @@ test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in bas
 	qemu-$(MACHINE_$(architecture)) $$($(BUILDAH) mount $$container)/metric-autoscaler --version; \
 	$(BUILDAH) rm $$container >/dev/null;)
 
-# The release that an upgrade starts from: 0.3.0.
-PREVIOUS := 7df6e5d14de61cfb0db97868bea0d8898c76a2ce
+# The release that an upgrade starts from: 0.4.0.
+PREVIOUS := dbd68f82995fc203e8698d27280f261c05d39fd7
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 # A shallow clone lacks the commit.
 FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
