@@ -84,6 +84,7 @@ const SITUATIONS: &[Situation] = situations![
     lost::unready_pods_leave_a_join,
     lost::store_restarts,
     lost::range_is_not_full | NO_LOW_RATE,
+    lost::range_is_too_short,
     lost::all_samples_stop | NOT_PUSHED,
     lost::samples_are_stale | NOT_PUSHED,
     lost::query_returns_nothing | NO_MARKERS,

@@ -7,6 +7,7 @@ mod data_checks;
 mod neighbours;
 mod outages;
 mod proxies;
+mod ranges;
 mod requests;
 mod responses;
 mod workload;

@@ -274,9 +274,10 @@ impl Decision {
         self.trail.limits.iter()
     }
 
-    /// Returns the findings about one metric.
+    /// Returns the findings about one metric, without advice that does not affect the decision.
     pub fn findings<'a>(&'a self, metric: &'a str) -> impl Iterator<Item = &'a Finding> {
-        self.trail.findings.iter().filter(|finding| finding.is_about(metric))
+        let findings = self.trail.findings.iter();
+        findings.filter(|finding| finding.is_about(metric) && !matches!(finding.cause, Cause::LongRange(_)))
     }
 
     /// Returns the jobs and the slots of `spec.queue`, if `step` is its metric.

@@ -18,7 +18,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::decision::{Asked, Basis, LimitCause, Rescale};
 use crate::history::{Contention, Restoration};
-use crate::{ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
+use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
 pub use busy_pods::{busy_pods_removed, pod_delay};
 pub use causes::cause;
@@ -184,11 +184,24 @@ pub fn why(decision: &Decision, stored: Replicas) -> String {
     for clause in busy_pods::predicted_removal(decision)
         .into_iter()
         .chain(pod_delay(decision))
+        .chain(long_range(decision))
     {
         put(&mut text, format_args!("; {clause}"));
     }
     text.push_str(&altered(decision, stored));
     text
+}
+
+/// Returns the advice to shorten a range, if its metric has caused a scale-up (R42).
+fn long_range(decision: &Decision) -> Option<String> {
+    let winner = decision.winner()?;
+    // A count above the metric's own proposal comes from a forecast or a minimum.
+    if decision.desired <= decision.current || decision.desired > winner.proposal?.replicas {
+        return None;
+    }
+    let mut findings = decision.trail.findings.iter();
+    let found = findings.find(|it| it.is_about(&winner.metric) && matches!(it.cause, Cause::LongRange(_)))?;
+    Some(cause(&found.cause))
 }
 
 /// Formats a change by the operator as a line of `status.decisions`. `stored` is the count that the API server stored.

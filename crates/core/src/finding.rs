@@ -198,9 +198,61 @@ pub enum Cause {
         /// The slots of `maxReplicas`.
         slots: Quantity,
     },
+    /// A selector has series, but none has the two samples that its function needs. They have just begun or resumed
+    /// (R41).
+    TooFewSamples {
+        /// The selector.
+        selector: String,
+    },
+    /// A selector's range is shorter than two scrape intervals, so its function leaves series out (R41).
+    ShortRange {
+        /// The selector.
+        selector: String,
+        /// The range to write.
+        advice: RangeAdvice,
+        /// Whether the function's result grows with its range, as that of `increase` does.
+        grows_with_range: bool,
+    },
+    /// The range of a rate is much longer than its scrape interval requires. This is only advice (R42).
+    LongRange(RangeAdvice),
+}
+
+/// The range of a query, and the one that suits its scrape interval.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RangeAdvice {
+    /// The range in the query.
+    pub written: SignedDuration,
+    /// The measured scrape interval, in whole seconds.
+    pub scrape_interval: SignedDuration,
+    /// The range to write.
+    pub advised: SignedDuration,
+}
+
+impl RangeAdvice {
+    /// Advises whole minutes that cover four scrapes, so that one may fail and one be late. They also cover the
+    /// evaluation interval, so that no load falls between two evaluations.
+    pub fn new(written: SignedDuration, scrape_interval: SignedDuration, evaluation_interval: SignedDuration) -> Self {
+        let rounded = scrape_interval.saturating_add(SignedDuration::from_millis(500));
+        let scrape_interval = SignedDuration::from_secs(rounded.as_secs().max(1));
+        let least = scrape_interval.saturating_mul(4).max(evaluation_interval);
+        Self {
+            written,
+            scrape_interval,
+            advised: SignedDuration::from_mins(least.as_secs().saturating_add(59) / 60),
+        }
+    }
 }
 
 impl Cause {
+    /// Returns whether a range has too few samples, so that an empty result does not mean that series are absent (R41).
+    pub(crate) const fn lacks_samples(&self) -> bool {
+        matches!(
+            self,
+            Self::TooFewSamples { .. } | Self::ShortRange { .. } | Self::LateSamples { result: None, .. }
+        )
+    }
+
     /// Returns the query's result before the correction, if the cause is that a probe has corrected it (R2, R2a).
     pub(crate) const fn uncorrected(&self) -> Option<Quantity> {
         match self {
@@ -246,6 +298,8 @@ impl Cause {
             | Self::UnusableQueuePart(..)
             | Self::SeriesEnded
             | Self::NoReadyPod
+            | Self::TooFewSamples { .. }
+            | Self::ShortRange { .. }
             // These causes make no reading Partial.
             | Self::UnequalDelays { .. }
             | Self::CountedTwice { .. }
@@ -253,6 +307,7 @@ impl Cause {
             | Self::CannotWake { .. }
             | Self::OutdatedLatency { .. }
             | Self::TooManyRunning { .. }
+            | Self::LongRange(_)
             | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }

@@ -59,8 +59,8 @@ pub struct History {
     /// For each metric that lacks the load of some pods, the time when that began (R2). It is stored in a separate
     /// status field.
     pub estimated_since: BTreeMap<String, Timestamp>,
-    /// Whether the last decision corrected for late samples. If so, the next uncorrected result is probably too low. It
-    /// is not stored.
+    /// Whether the next result is probably too low, and needs a probe even if it recommends no change. A decision sets
+    /// this if it has corrected for late samples, and the caller may if it has seen late or too few. It is not stored.
     pub has_late_samples: bool,
     /// The scale-to-zero state. It is stored in a separate status field.
     pub sleep: Sleep,

@@ -39,7 +39,7 @@ pub use backoff::Backoff;
 pub use compat::{Coverage, Expected, Fill, coverage};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
-pub use finding::{Cause, Finding};
+pub use finding::{Cause, Finding, RangeAdvice};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
 pub use inputs::Inputs;
 pub use observation::{Details, MetricReading, Observation, Standing};

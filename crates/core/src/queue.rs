@@ -80,7 +80,12 @@ impl QueuePolicy {
         details: &Details,
     ) -> Option<Part<'a>> {
         let (name, reading) = (QueuePart::from_name(&read.name)?, &read.reading);
-        let is_missing = matches!(reading, Reading::Missing { .. });
+        let is_own = |it: &&Finding| it.is_about(NAME) || QueuePart::ALL.iter().any(|part| it.is_about(part.name()));
+        let causes = || details.findings.iter().filter(is_own).map(|finding| &finding.cause);
+        // A range with too few samples gives no result however many jobs there are (R41).
+        let has_samples = !causes().any(Cause::lacks_samples);
+        let is_missing = has_samples && matches!(reading, Reading::Missing { .. });
+        let is_nan = has_samples && matches!(reading, Reading::NotANumber { .. });
         let mut value = match name {
             QueuePart::Waiting => metric.load(reading),
             // Workers often export this series themselves.
@@ -88,9 +93,7 @@ impl QueuePolicy {
             // Many clients create a counter on first use.
             QueuePart::Completed if is_missing => Some(Quantity::ZERO),
             // A mean duration is 0/0 without jobs.
-            QueuePart::JobSecondsFrom if is_missing || matches!(reading, Reading::NotANumber { .. }) => {
-                Some(Quantity::ZERO)
-            }
+            QueuePart::JobSecondsFrom if is_missing || is_nan => Some(Quantity::ZERO),
             QueuePart::Running | QueuePart::Completed | QueuePart::Arrivals | QueuePart::JobSecondsFrom => {
                 reading.value()
             }
@@ -99,11 +102,8 @@ impl QueuePolicy {
         let is_unusable = value.is_none() && !is_ignored;
 
         // `completed` is a divisor, so the loss of its data would make the jobs look longer, and add replicas.
-        let is_lost = |finding: &Finding| {
-            let is_own = finding.is_about(NAME) || QueuePart::ALL.iter().any(|part| finding.is_about(part.name()));
-            is_own && finding.cause.missing_pods().is_some()
-        };
-        let is_incomplete = matches!(reading, Reading::Partial { .. }) || details.findings.iter().any(is_lost);
+        let is_incomplete =
+            matches!(reading, Reading::Partial { .. }) || causes().any(|it| it.missing_pods().is_some());
         if name == QueuePart::Completed && is_incomplete && self.job_seconds.is_some() {
             value = None;
         }

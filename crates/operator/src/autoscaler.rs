@@ -57,6 +57,8 @@ pub(crate) struct Autoscaler {
     pub memory: Memory,
     /// The queries of the spec that have returned a value.
     pub had_value: Vec<Arc<str>>,
+    /// The results that a lack of samples could have caused, but did not (R41).
+    pub checked_results: Vec<CheckedResult>,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
     /// The forecasts of the metrics, and their range queries in progress.
@@ -77,6 +79,14 @@ pub(crate) struct Autoscaler {
     newest: watch::Receiver<Arc<Snapshot>>,
     correction: Correction,
     latest: Timestamp,
+}
+
+/// A kind of result for which the samples of a query's rates were checked.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct CheckedResult {
+    pub query: Arc<str>,
+    /// Whether the result was above 0, or `None` if it had no value.
+    pub has_load: Option<bool>,
 }
 
 impl Autoscaler {
@@ -122,6 +132,7 @@ impl Autoscaler {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
             had_value: Vec::new(),
+            checked_results: Vec::new(),
             memory,
             pods: None,
             forecasts: Forecasts::default(),

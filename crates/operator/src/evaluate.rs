@@ -2,6 +2,7 @@
 
 pub(crate) mod busy_pods;
 pub(crate) mod decide;
+pub(crate) mod empty_rates;
 pub(crate) mod histories;
 pub(crate) mod latency;
 mod limiting_query;

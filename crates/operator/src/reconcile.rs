@@ -17,6 +17,7 @@ use crate::busy_pods::update_marks;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::decide::{Decided, Plan};
+use crate::evaluate::empty_rates;
 use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::latency;
 use crate::evaluate::observe::{Input, Seen, observe};
@@ -174,7 +175,8 @@ async fn evaluate(
     Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
 }
 
-/// Decides, and decides again after each step that only some decisions need: the probes, and the query for busy pods.
+/// Decides, and decides again after each step that only some decisions need: the check of empty rates, the probes, and
+/// the query for busy pods.
 async fn decide(
     context: &Context,
     autoscaler: &mut Autoscaler,
@@ -182,6 +184,14 @@ async fn decide(
     stop: &CancellationToken,
 ) -> Option<Decided> {
     let mut decided = Decided::new(seen, autoscaler);
+    let due = empty_rates::find_due(&decided, &mut autoscaler.checked_results);
+    if !due.is_empty() {
+        let check = Box::pin(empty_rates::check(context, &decided, due));
+        let (checks, resized) = poll_members_while(context, autoscaler, stop, check).await?;
+        let mut seen = decided.seen.resized(resized);
+        empty_rates::apply(checks, &mut seen, autoscaler);
+        decided = Decided::new(seen, autoscaler);
+    }
     if decided.needs_probe() {
         let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
         let seen = decided.probed(probed).resized(resized);

@@ -41,6 +41,15 @@ pub(crate) struct TimedQuery {
     pub interval: Duration,
 }
 
+/// What a lookup has found about the samples of a query.
+#[derive(Debug, Default)]
+pub(crate) struct Timing {
+    /// A time at which the query should be evaluated, if it has a phase. The others are multiples of the interval later.
+    pub after_scrape: Option<Timestamp>,
+    /// Whether the samples of a rate are late or too few.
+    pub may_read_low: bool,
+}
+
 /// The phases of all queries during one leadership term.
 pub(crate) struct ScrapePhases {
     timetable: Mutex<Timetable>,
@@ -67,14 +76,13 @@ impl ScrapePhases {
         })
     }
 
-    /// Returns a time at which the query should be evaluated, if it has a phase. The other times are multiples of the
-    /// interval later. Starts a lookup if one is due and `may_look_up` is set.
-    pub(crate) fn time(self: &Arc<Self>, timed: TimedQuery, is_asleep: bool, may_look_up: bool) -> Option<Timestamp> {
+    /// Returns what the last lookup found for the query. Starts a lookup if one is due and `may_look_up` is set.
+    pub(crate) fn timing(self: &Arc<Self>, timed: TimedQuery, is_asleep: bool, may_look_up: bool) -> Timing {
         let key = self
             .hasher
             .hash_one((timed.client.tenant_id(), timed.query.text(), timed.interval));
         let mut timetable = self.timetable();
-        let time = timetable.time(key, timed.interval, is_asleep);
+        let after_scrape = timetable.time(key, timed.interval, is_asleep);
         if may_look_up
             && let Ok(place) = self.waiting.clone().try_acquire_owned()
             && timetable.begin_lookup(key)
@@ -82,22 +90,31 @@ impl ScrapePhases {
             let phases = self.clone();
             tokio::spawn(async move {
                 // After a failed request, the query keeps its phase.
-                if let Some(Ok(phase)) = phases.end.run_until_cancelled(phases.look_up(timed, place)).await {
+                if let Some(Ok(phase)) = phases.end.run_until_cancelled(phases.look_up(key, timed, place)).await {
                     phases.timetable().set_phase(key, phase);
                 }
             });
         }
-        time
+        Timing {
+            after_scrape,
+            may_read_low: timetable.may_read_low(key),
+        }
     }
 
     /// Predicts the time of the next sample, and returns its phase if that sample arrives in time.
-    async fn look_up(&self, timed: TimedQuery, place: OwnedSemaphorePermit) -> Result<Option<Phase>, Failure> {
+    async fn look_up(
+        &self,
+        key: u64,
+        timed: TimedQuery,
+        place: OwnedSemaphorePermit,
+    ) -> Result<Option<Phase>, Failure> {
         let lookups = self.lookups.clone();
         let permit = lookups.acquire().await;
         let sent = self.clock.now();
         // Boxed, because thousands of lookups may be waiting.
         let samples = Box::pin(sample_times(&timed)).await?;
         drop((permit, place));
+        self.timetable().set_may_read_low(key, samples.may_read_low);
         let Some(next) = samples.next(timed.interval) else {
             return Ok(None);
         };

@@ -1,4 +1,4 @@
-//! The data checks, which decide whether a query's result may change the replica count (R1, R2, R2a, R4).
+//! The data checks, which decide whether a query's result may change the replica count (R1, R2, R2a, R4, R41).
 //!
 //! A result shows neither the age of its samples nor the series that it lacks. So the checks read facts about each
 //! selector from a [`Store`], and block scaling only on evidence of a failure. This module sends no request itself.
@@ -9,12 +9,13 @@ mod correction;
 pub mod facts;
 mod inspect;
 mod loss;
+mod ranges;
 mod selected;
 
 use std::collections::BTreeMap;
 
 use autoscaler_core::{Cause, Evidence, Failure, PartialCause, Quantity, Reading};
-use futures::future::try_join_all;
+use futures::future::{join, try_join_all};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::plan::{Correction, Leaf, QueryPlan};
@@ -22,6 +23,8 @@ use crate::response::QueryResult;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 pub(crate) use inspect::inspect;
+pub use ranges::interval_periods;
+pub(crate) use ranges::{check_rates, short_range};
 use selected::Selected;
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
@@ -37,6 +40,10 @@ pub trait Store {
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Self::Scope, Current), Failure>;
     /// Probes the samples in a selector's range, as it was `delay` ago.
     async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
+    /// Counts the series that have enough samples for the selector's [`Leaf::rate_function`].
+    async fn series_with_rate(&self, scope: &Self::Scope) -> Result<u64, Failure>;
+    /// Measures the shortest scrape interval of the series. Returns `None` if all of them have just begun.
+    async fn scrape_interval(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure>;
     /// Counts the series that were interrupted when that range began, because their scrape target was down or their
     /// sender pushed nothing.
     async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure>;
@@ -102,6 +109,7 @@ impl Checked {
     /// already Partial keeps its `PartialCause`.
     fn hold(&mut self, cause: Cause, context: &ProbeContext) {
         if let Reading::Fresh { value, .. } = self.reading {
+            let value = self.reading.value_for_scale_up().unwrap_or(value);
             let cause = cause.to_partial(context.workload.replicas);
             self.reading = Reading::Partial { value, cause };
         }
@@ -168,7 +176,42 @@ pub async fn before_change<S: Store>(
             return checked;
         }
     };
-    let (stale, has_fresh) = by_age(&selectors, context.max_sample_age);
+    let is_total = context.per_pod.is_none() && !plan.is_mean && plan.latency_range.is_none();
+    // These run concurrently, so that the check of the ranges does not delay a scale-up.
+    let (too_few, mut checked) = join(
+        Box::pin(ranges::find_too_few_samples(store, &selectors, is_total, context)),
+        check_selectors(store, plan, &selectors, checked, context),
+    )
+    .await;
+    let too_few = too_few.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)));
+    let is_fresh = matches!(checked.reading, Reading::Fresh { .. });
+    match too_few {
+        // A short range also looks like stale samples or a range that is not full, but only its own remedy helps.
+        Some(cause @ Cause::ShortRange { .. }) => {
+            checked.causes.clear();
+            checked.hold(cause, context);
+            if is_total && checked.reading.value().is_none_or(|value| value == Quantity::ZERO) {
+                checked.reading = Reading::Missing { source_proven: false };
+            }
+        }
+        Some(cause) if is_fresh => checked.hold(cause, context),
+        None if is_fresh => checked
+            .causes
+            .extend(ranges::find_long_range(plan, &selectors, context)),
+        Some(_) | None => {}
+    }
+    checked
+}
+
+/// Checks that the selectors' samples are recent and complete, and corrects the result for late or doubled samples.
+async fn check_selectors<S: Store>(
+    store: &S,
+    plan: &QueryPlan,
+    selectors: &[Selected<'_, S::Scope>],
+    mut checked: Checked,
+    context: &ProbeContext,
+) -> Checked {
+    let (stale, has_fresh) = by_age(selectors, context.max_sample_age);
     // A rate over stale samples is too low. If it is only added to a fresh selector, it can hide load but cannot cause
     // a false scale-up, so the reading need not be Stale.
     let has_only_faded = has_fresh && !plan.has_inverse && !stale.iter().any(|it| it.leaf.lingers);
@@ -180,7 +223,7 @@ pub async fn before_change<S: Store>(
         };
     }
     if plan.has_constant && selectors.iter().all(Selected::has_no_series) {
-        return absence::check_constant(store, plan, &selectors, checked, context).await;
+        return absence::check_constant(store, plan, selectors, checked, context).await;
     }
     // A stale selector that still finds series has no staleness markers. Its series have not ended normally, so their
     // data may be lost.
@@ -188,17 +231,17 @@ pub async fn before_change<S: Store>(
         checked.hold(silent.stale_samples(), context);
         None
     } else {
-        correction::for_delay(store, plan, &selectors, &mut checked, context).await
+        correction::for_delay(store, plan, selectors, &mut checked, context).await
     };
-    let loss = loss::find(store, plan, &selectors, context).await;
+    let loss = loss::find(store, plan, selectors, context).await;
     match loss.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure))) {
         Some(cause) if cause.missing_pods().is_some() && context.can_estimate => checked.causes.push(cause),
         Some(cause) => checked.hold(cause, context),
         None => {}
     }
-    correction::for_double_count(store, &selectors, &mut checked, at_newest, context).await;
+    correction::for_double_count(store, selectors, &mut checked, at_newest, context).await;
     if plan.has_inverse {
-        correction::for_unequal_delays(store, &selectors, &mut checked, context).await;
+        correction::for_unequal_delays(store, selectors, &mut checked, context).await;
     }
     checked
 }

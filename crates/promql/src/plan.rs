@@ -168,6 +168,11 @@ impl QueryPlan {
         on_a_thread(PARSER_STACK_BYTES, || parse(&masked))
     }
 
+    /// Returns whether any selector needs two samples in its range.
+    pub fn has_rate(&self) -> bool {
+        self.leaves.iter().any(|leaf| leaf.rate_function.is_some())
+    }
+
     /// Overrides the lookback of the query and of all its selectors with the user's `lookBackSeconds`.
     fn looking_back(mut self, look_back: SignedDuration) -> Self {
         self.look_back = look_back;

@@ -15,9 +15,11 @@ use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
 
+mod interval;
 mod pods;
 mod rows;
 
+pub(crate) use interval::scrape_intervals;
 pub(crate) use pods::{OwnPods, matchers, per_pod_matchers};
 use rows::{ROW, SAMPLES, malformed};
 pub(crate) use rows::{Row, Rows, row};
@@ -233,6 +235,19 @@ impl Probe<'_> {
             max_samples_5m: rows.count("max_samples_5m")?,
             series_before: rows.count("series_before")?,
         })
+    }
+
+    /// Returns the probe that counts the series with enough samples, if the selector's function needs two.
+    pub(crate) fn with_rate_text(&self) -> Option<String> {
+        Some(row("with_rate", &self.by("count", &[], &self.leaf.with_rate()?)))
+    }
+
+    /// Returns the probe of the shortest scrape interval of the current series.
+    pub(crate) fn interval_text(&self) -> Option<String> {
+        let leaf = self.leaf;
+        let intervals = scrape_intervals(&leaf.name(), leaf.range?, leaf.offset);
+        let current = format!("{intervals} and ({})", leaf.instant(NOW));
+        Some(row("interval", &self.by("min", &[], &current)))
     }
 
     /// Returns a probe that checks whether any scrape target that supplied the series stayed up for the whole lookback.

@@ -226,6 +226,17 @@ impl Prometheus {
         probes.with_warnings(checked)
     }
 
+    /// Reports a rate in the query that has series, but too few samples for a result (R41).
+    pub async fn check_rates(
+        &self,
+        query: &PlannedQuery,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Result<Option<Cause>, Failure> {
+        let Ok(plan) = query.plan() else { return Ok(None) };
+        checks::check_rates(&Probes::new(self, query, context, None, deadline), plan, context).await
+    }
+
     /// Returns the result of a latency query for only the last `period`, if it has a complete one (R40).
     pub async fn recent_latency(&self, query: &PlannedQuery, period: Duration, deadline: Instant) -> Option<Quantity> {
         let text = query.shortened(period)?.into();
@@ -248,7 +259,7 @@ impl Prometheus {
             evidence: Evidence::Unprobed,
         };
         let probes = Probes::new(self, query, context, None, deadline);
-        let found = checks::inspect(&probes, plan, &reading, context.max_sample_age).await;
+        let found = checks::inspect(&probes, plan, &reading, context).await;
         found.unwrap_or_else(|failure| vec![Cause::ProbeFailed(failure)])
     }
 

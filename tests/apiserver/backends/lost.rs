@@ -248,6 +248,24 @@ pub(super) async fn range_is_not_full(backend: Backend) {
     web.scales_to(2).await;
 }
 
+/// The range holds one scrape. Only VictoriaMetrics computes a rate from that, with the sample before the range.
+pub(super) async fn range_is_too_short(backend: Backend) {
+    let web = start(backend, Setup::serving(290.0)).await;
+    let query = format!("{} or vector(0)", REQUEST_RATE.replace("[20s]", "[1s]"));
+    if backend == Backend::VictoriaMetrics {
+        web.set_load(LOW);
+        web.wait_result(&query, |load| load < Some(100.0)).await;
+        web.autoscale(2, metric(&query)).await;
+    } else {
+        web.autoscale(1, metric(&query)).await;
+        web.wait_summary("write [1m]").await;
+        web.holds().await;
+        web.set_metric(metric(REQUEST_RATE)).await;
+        web.set_load(LOW);
+    }
+    web.scales_to(2).await;
+}
+
 /// The sender loses its connection. The rate fades until the query has no result.
 pub(super) async fn all_samples_stop(backend: Backend) {
     let web = start(

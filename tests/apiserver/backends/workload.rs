@@ -319,6 +319,12 @@ impl Workload {
             .await;
     }
 
+    /// Waits until the summary contains `part`.
+    pub(super) async fn wait_summary(&self, part: &str) {
+        let fits = |status: &MetricAutoscalerStatus| status.summary.as_ref().is_some_and(|it| it.contains(part));
+        self.wait_status(&format!("a summary with {part:?}"), fits).await;
+    }
+
     /// Waits for a status. The replicas must not change meanwhile.
     async fn wait_status(&self, what: &str, fits: impl Fn(&MetricAutoscalerStatus) -> bool) {
         self.wait(what, |observed| fits(&observed.status) || observed.changes().len() > 1)

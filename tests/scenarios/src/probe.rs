@@ -211,6 +211,22 @@ impl<'a> Store for Probes<'a> {
         Ok(found)
     }
 
+    async fn series_with_rate(&self, scope: &Self::Scope) -> Result<u64, Failure> {
+        let range = self.leaf().range.unwrap_or_default();
+        Ok(count(scope.iter().filter(|it| it.range(self.at, range).len() >= 2)))
+    }
+
+    async fn scrape_interval(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure> {
+        let interval = |series: &Series, period| {
+            let samples = i32::try_from(series.range(self.at, period).len()).ok()?;
+            let elapsed = series.instant(self.at)?.at - series.instant(self.at - period)?.at;
+            (samples >= 2).then(|| elapsed / samples)
+        };
+        let periods = checks::interval_periods(self.leaf().range.unwrap_or_default());
+        let first = |series: &&Series| periods.iter().find_map(|period| interval(series, *period));
+        Ok(scope.iter().filter_map(first).min())
+    }
+
     async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure> {
         let range = self.leaf().range;
         Ok(range.map_or(0, |range| self.resumed_at(scope, self.at - delay, range)))

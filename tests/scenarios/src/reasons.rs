@@ -251,7 +251,7 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
         Cause::SilentPods { .. } => Some("silent-pods"),
         Cause::BackendDown { .. } => Some("backend-down"),
-        Cause::RangeNotFull { .. } => Some("young-series"),
+        Cause::RangeNotFull { .. } | Cause::TooFewSamples { .. } => Some("young-series"),
         Cause::SamplesStopped { .. } => Some("samples-stopped"),
         Cause::LateSamples { .. } => Some("late-samples"),
         _ => None,

@@ -1,5 +1,7 @@
 //! The message of each [`Cause`]: what a data check found, when the problem ends, and what the user can do.
 
+use jiff::SignedDuration;
+
 use super::readings::why_failed;
 use super::{decimal, span, time};
 use crate::{Cause, Finding, Replicas};
@@ -167,7 +169,40 @@ pub fn cause(cause: &Cause) -> String {
             "queue.running is above the {slots} jobs that maxReplicas can run: check jobsPerReplica, and that the query \
              counts each job of these workers once"
         ),
+        Cause::TooFewSamples { selector } => format!(
+            "no series of {} has two samples yet since it began or resumed",
+            short(selector)
+        ),
+        Cause::ShortRange {
+            selector,
+            advice,
+            grows_with_range,
+        } => format!(
+            "{} holds too few samples of {}; these series are scraped every {}, so write {}{}",
+            range(advice.written),
+            short(selector),
+            span(advice.scrape_interval),
+            range(advice.advised),
+            if *grows_with_range { ", and divide the result by the factor by which the range grows" } else { "" }
+        ),
+        Cause::LongRange(advice) => format!(
+            "{} delays scale-ups; these series are scraped every {}, so {} is enough",
+            range(advice.written),
+            span(advice.scrape_interval),
+            range(advice.advised)
+        ),
     }
+}
+
+/// Formats a range as in PromQL, such as `[5m]` or `[90s]`.
+fn range(length: SignedDuration) -> String {
+    let millis = length.as_millis();
+    for (unit, size) in [("h", 3_600_000), ("m", 60_000), ("s", 1_000)] {
+        if millis % size == 0 {
+            return format!("[{}{unit}]", millis / size);
+        }
+    }
+    format!("[{millis}ms]")
 }
 
 fn hold(found: &str, end: &str) -> String {

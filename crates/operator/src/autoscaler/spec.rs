@@ -147,7 +147,7 @@ impl CompiledSpec {
     pub(crate) fn new(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
         // Share a response for less than half an interval, so that no evaluation gets the response of the previous one.
         let shared_for = MAX_SHARED_AGE.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
-        let compile = |metric| CompiledMetric::new(metric, spec.membership.is_some(), shared_for);
+        let compile = |metric| CompiledMetric::new(metric, spec, shared_for);
         let written = [spec.named_metrics(), spec.queue_parts()];
         let metrics: Arc<[CompiledMetric]> = written.iter().flatten().map(compile).collect();
         let queries = || metrics.iter().filter_map(CompiledMetric::as_query);
@@ -261,7 +261,7 @@ fn counter_warning(metric: &QueryMetric) -> Option<String> {
 }
 
 impl CompiledMetric {
-    fn new((name, metric): &(String, Metric), has_membership: bool, shared_for: Duration) -> Self {
+    fn new((name, metric): &(String, Metric), spec: &Spec, shared_for: Duration) -> Self {
         let name = name.clone();
         if let Some(prometheus) = &metric.prometheus {
             let mut query = QueryMetric::new(name, metric, prometheus, shared_for);
@@ -269,7 +269,9 @@ impl CompiledMetric {
                 .target
                 .as_ref()
                 .is_some_and(|target| target.average_value.is_some());
-            query.checks.can_estimate = is_average && !has_membership;
+            query.checks.can_estimate = is_average && spec.membership.is_none();
+            query.checks.interval = SignedDuration::from_secs(spec.interval_seconds.into());
+            query.checks.reports_long_range = spec.membership.is_none() && QueuePart::from_name(&query.name).is_none();
             return Self::Query(query);
         }
         let Some(api) = metric.hpa_sources().next().map(ApiMetric::from) else {
@@ -322,6 +324,7 @@ impl QueryMetric {
             source: source.to_owned(),
             checks: ProbeContext {
                 is_checked: spec.checks_limiting_queries(),
+                interval: SignedDuration::from_secs(spec.interval_seconds.into()),
                 per_pod,
                 ..ProbeContext::new(query.look_back())
             },

@@ -27,7 +27,7 @@ use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
 use crate::report::{name, report};
-use crate::scrape_phases::{MIN_INTERVAL, TimedQuery};
+use crate::scrape_phases::{MIN_INTERVAL, TimedQuery, Timing};
 
 /// The maximum back-off after repeated panics.
 const LONGEST_QUARANTINE: Duration = Duration::from_mins(5);
@@ -140,7 +140,10 @@ impl<'a> Worker<'a> {
                 .since(began)
                 .saturating_sub(self.autoscaler.queue_entry.waited);
             metrics.evaluated(outcome, began.since(due) + self.autoscaler.queue_entry.throttled, took);
-            self.after_scrape = self.time_after_scrape(outcome);
+            let timing = self.sample_timing(outcome).unwrap_or_default();
+            self.after_scrape = timing.after_scrape;
+            // This makes the next evaluation probe, even if its result recommends no change (R2, R41).
+            self.autoscaler.memory.history.has_late_samples |= timing.may_read_low;
             due = self.next_evaluation();
             due = due.plus(self.delay_for_limits(due));
             due = self
@@ -248,8 +251,8 @@ impl<'a> Worker<'a> {
         Some(self.context.clock.boot().plus(pause))
     }
 
-    /// Returns an evaluation time just after a scrape of the first metric's series, if they have a single phase.
-    fn time_after_scrape(&self, outcome: EvaluationOutcome) -> Option<Timestamp> {
+    /// Returns what is known about the sample times of the first metric's series.
+    fn sample_timing(&self, outcome: EvaluationOutcome) -> Option<Timing> {
         let Autoscaler { spec, memory, .. } = &*self.autoscaler;
         let spec = spec.as_ref().ok().filter(|spec| spec.interval >= MIN_INTERVAL)?;
         let metric = spec.metrics.first()?.as_query()?;
@@ -264,9 +267,8 @@ impl<'a> Worker<'a> {
             && metric.checks.per_pod.is_none()
             && metric.query.plan().is_ok()
             && outcome != EvaluationOutcome::Inert;
-        self.context
-            .phases
-            .time(timed, memory.history.sleep.is_asleep(), may_look_up)
+        let is_asleep = memory.history.sleep.is_asleep();
+        Some(self.context.phases.timing(timed, is_asleep, may_look_up))
     }
 
     /// Returns the next scheduled evaluation time. Autoscalers that send the same query get the same times. `waited` is

@@ -51,6 +51,8 @@ struct Query {
     used_asleep: Option<Instant>,
     next_lookup: Instant,
     phase: Option<Phase>,
+    /// Whether the last lookup found a rate whose samples are late or too few.
+    may_read_low: bool,
     /// The assigned time between a readable sample and the evaluation.
     delay: Option<Duration>,
 }
@@ -66,6 +68,7 @@ impl Timetable {
             // A new leader's first evaluations must not compete with lookups.
             next_lookup: now + interval / 4,
             phase: None,
+            may_read_low: false,
             delay: None,
         });
         query.used = now;
@@ -90,6 +93,16 @@ impl Timetable {
         if let Some(query) = self.queries.get_mut(&key) {
             query.phase = phase;
         }
+    }
+
+    pub(super) fn set_may_read_low(&mut self, key: u64, may_read_low: bool) {
+        if let Some(query) = self.queries.get_mut(&key) {
+            query.may_read_low = may_read_low;
+        }
+    }
+
+    pub(super) fn may_read_low(&self, key: u64) -> bool {
+        self.queries.get(&key).is_some_and(|query| query.may_read_low)
     }
 
     /// Drops unused queries, and assigns the times.

@@ -3,10 +3,9 @@
 
 use autoscaler_core::{Cause, Quantity, Reading, WhenMissing};
 use futures::future::try_join_all;
-use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Checked, ProbeContext, Store, loss};
+use super::{Checked, ProbeContext, Store, loss, ranges};
 use crate::plan::QueryPlan;
 
 /// Verifies that a Missing or NaN reading may count as 0. An error gives the reason why it must not. `Ok(Some(_))`
@@ -28,9 +27,11 @@ pub(super) async fn prove<S: Store>(
     // arrives.
     let needs_up = !(matches!(reading, Reading::NotANumber { .. }) && selectors.iter().all(is_fresh));
     has_lost_nothing(store, plan, &selectors, needs_up, context).await?;
-    for selected in &selectors {
-        is_within_range(store, selected).await?;
+    let too_few = ranges::find_too_few_samples(store, &selectors, false, context).await;
+    if let Some(cause) = too_few.map_err(Cause::ProbeFailed)? {
+        return Err(cause);
     }
+    selectors.iter().try_for_each(is_within_range)?;
     let without_up = selectors.iter().find(|selected| selected.current.lacks_up);
     Ok(without_up.map(|selected| Cause::UnknownSender {
         selector: selected.leaf.name(),
@@ -93,23 +94,15 @@ async fn has_lost_nothing<S: Store>(
     loss.map_err(Cause::ProbeFailed)?.map_or(Ok(()), Err)
 }
 
-/// Fails if the samples arrive so late that the range holds fewer than two. The result is then empty because of the
-/// delay, not because there is no load.
-async fn is_within_range<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Result<(), Cause> {
-    let (Some(range), Some(age)) = (selected.leaf.range, selected.current.newest) else {
-        return Ok(());
-    };
-    // A range that spans four scrapes still holds two samples when half of it is empty.
-    if age <= range / 2 {
-        return Ok(());
+/// Fails if the newest sample is older than the range. The result is then empty because of the delay, not because there
+/// is no load.
+fn is_within_range<Scope>(selected: &Selected<'_, Scope>) -> Result<(), Cause> {
+    match (selected.leaf.range, selected.age()) {
+        (Some(range), Some(age)) if age >= range => Err(Cause::LateSamples {
+            selector: selected.leaf.name(),
+            age,
+            result: None,
+        }),
+        _ => Ok(()),
     }
-    let found = store.range(&selected.scope, SignedDuration::ZERO).await;
-    if found.map_err(Cause::ProbeFailed)?.max_samples >= 2 {
-        return Ok(());
-    }
-    Err(Cause::LateSamples {
-        selector: selected.leaf.name(),
-        age,
-        result: None,
-    })
 }

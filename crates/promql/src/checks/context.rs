@@ -29,6 +29,10 @@ pub struct ProbeContext {
     /// Whether a pod without data can be counted as one fully loaded replica. True if the metric uses `averageValue`
     /// and `spec.membership` is not set.
     pub can_estimate: bool,
+    /// The evaluation interval, which an advised range must cover.
+    pub interval: SignedDuration,
+    /// Whether to report a range that is much too long (R42). False for a queue, and with `spec.membership`.
+    pub reports_long_range: bool,
     /// The namespace of the target.
     pub namespace: String,
     /// The names of the target's pods, if they can be recognized.
@@ -47,6 +51,8 @@ impl ProbeContext {
             when_nan: WhenNan::Hold,
             per_pod: None,
             can_estimate: false,
+            interval: SignedDuration::ZERO,
+            reports_long_range: false,
             namespace: String::new(),
             pod_names: None,
             workload: Workload::default(),

@@ -2,22 +2,21 @@
 
 use autoscaler_core::{Cause, Failure, Reading};
 use futures::future::try_join_all;
-use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Store, by_age, loss};
+use super::{ProbeContext, Store, by_age, loss, ranges};
 use crate::plan::QueryPlan;
 
 /// Returns the problems with a query's data. Stale samples are reported alone. Otherwise the result lists late samples,
-/// and a range that is not full.
+/// and a range that is not full or much too long.
 pub(crate) async fn inspect<S: Store>(
     store: &S,
     plan: &QueryPlan,
     reading: &Reading,
-    max_sample_age: SignedDuration,
+    context: &ProbeContext,
 ) -> Result<Vec<Cause>, Failure> {
     let selectors = try_join_all(plan.leaves.iter().map(|leaf| Selected::probe(store, leaf, reading))).await?;
-    if let Some(oldest) = by_age(&selectors, max_sample_age).0.first() {
+    if let Some(oldest) = by_age(&selectors, context.max_sample_age).0.first() {
         return Ok(vec![oldest.stale_samples()]);
     }
     let late = selectors.iter().filter_map(|selected| {
@@ -30,5 +29,6 @@ pub(crate) async fn inspect<S: Store>(
     });
     let short = loss::find_short_range(store, &selectors).await?;
     let short = short.filter(|cause| matches!(cause, Cause::RangeNotFull { .. }));
-    Ok(late.chain(short).collect())
+    let range = short.or_else(|| ranges::find_long_range(plan, &selectors, context));
+    Ok(late.chain(range).collect())
 }

@@ -26,7 +26,8 @@ pub(super) struct Selected<'a, Scope> {
     pub range: Result<Range, Failure>,
     /// How far the range must be shifted to end at the newest sample. Zero unless the samples of some series are late.
     pub delay: SignedDuration,
-    interval: Option<SignedDuration>,
+    /// The estimated scrape interval.
+    pub interval: Option<SignedDuration>,
 }
 
 impl<'a, Scope> Selected<'a, Scope> {

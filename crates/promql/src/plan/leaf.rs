@@ -27,6 +27,8 @@ pub struct Leaf {
     pub lingers: bool,
     /// Whether the selector is the argument of `rate`.
     pub is_in_rate: bool,
+    /// The function around the range, if it needs two samples of a series, as `rate` does (R41).
+    pub rate_function: Option<&'static str>,
     /// Whether `look_back` comes from the user's `lookBackSeconds`.
     pub is_declared: bool,
     /// The expressions that the selector's series are joined with.
@@ -54,6 +56,12 @@ impl Leaf {
     pub fn function_over_range(&self, function: &str, range: SignedDuration, ago: SignedDuration) -> String {
         let selector = self.selector.range(range, self.offset + ago);
         self.matched(format!("{function}({selector})"), ago)
+    }
+
+    /// Returns PromQL for the series for which [`Self::rate_function`] has a result. Counting samples would not do,
+    /// because `VictoriaMetrics` also uses the last sample before the range.
+    pub(crate) fn with_rate(&self) -> Option<String> {
+        Some(self.function_over_range(self.rate_function?, self.range?, SignedDuration::ZERO))
     }
 
     /// Returns the selector with additional label matchers.
@@ -94,6 +102,7 @@ impl Leaf {
         let normalized = |leaf: &Self| Self {
             lingers: false,
             is_in_rate: false,
+            rate_function: None,
             ..leaf.alone()
         };
         normalized(self) == normalized(other)

@@ -41,10 +41,6 @@ struct Leaves<'a> {
 
 /// The context that enclosing subqueries and functions add to an expression.
 #[derive(Debug, Clone, Copy, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "independent properties of a position in the query"
-)]
 struct Frame {
     /// The sum of the ranges of the enclosing subqueries. The ranges add up, because the inner subquery looks back from
     /// the oldest step of the outer one.
@@ -57,8 +53,8 @@ struct Frame {
     fades: bool,
     /// Whether an enclosing function, such as `max_over_time`, keeps the past values of each series, even of a rate.
     is_kept: bool,
-    /// Whether the innermost enclosing function is `rate`.
-    is_in_rate: bool,
+    /// The name of the innermost enclosing function.
+    function: &'static str,
 }
 
 /// The functions in which an ended series does not keep its full value. They count the series only for the time that it
@@ -81,6 +77,18 @@ const FADING: [&str; 11] = [
 /// Returns whether an ended series fades out of the function's result, instead of keeping its full value.
 pub(super) fn fades(function: &str) -> bool {
     FADING.contains(&function)
+}
+
+/// Returns the function with which a probe finds the series that have enough samples, if `function` needs two.
+fn rate_function(function: &'static str) -> Option<&'static str> {
+    match function {
+        "rate" | "irate" | "increase" | "delta" | "idelta" | "deriv" => Some(function),
+        // These return 0 for a single sample.
+        "changes" | "resets" => Some("delta"),
+        // These take further arguments.
+        "predict_linear" | "holt_winters" | "double_exponential_smoothing" => Some("deriv"),
+        _ => None,
+    }
 }
 
 /// Returns the selector whose series an expression evaluates over time, without aggregating them first. For
@@ -150,7 +158,7 @@ impl Leaves<'_> {
                 let frame = Frame {
                     fades,
                     is_kept,
-                    is_in_rate: call.func.name == "rate",
+                    function: call.func.name,
                     ..frame
                 };
                 let mut arguments = call.args.args.iter();
@@ -183,7 +191,8 @@ impl Leaves<'_> {
             over_time: range.is_some() || !outer.is_zero(),
             offset: frame.offset,
             lingers: !frame.fades,
-            is_in_rate: frame.is_in_rate,
+            is_in_rate: frame.function == "rate",
+            rate_function: range.and(rate_function(frame.function)),
             is_declared: false,
             partners: matches.partners(self.query),
         };
@@ -192,6 +201,7 @@ impl Leaves<'_> {
             Some(found) => {
                 found.lingers |= leaf.lingers;
                 found.is_in_rate |= leaf.is_in_rate;
+                found.rate_function = found.rate_function.or(leaf.rate_function);
                 if found.partners != leaf.partners {
                     found.partners = Partners::default();
                 }

@@ -40,6 +40,8 @@ pub(super) struct Scope {
     group: Option<Pick>,
     /// The pods that had series in the last hours, if the first probe has already returned them.
     past_pods: Option<Vec<PodSeries>>,
+    /// The number of series with enough samples for a rate, if the first probe has already returned it.
+    with_rate: Option<u64>,
 }
 
 impl<'a> Probes<'a> {
@@ -173,17 +175,17 @@ impl Store for Probes<'_> {
 
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Scope, Current), Failure> {
         let mut scopes = self.scopes(leaf).into_iter().peekable();
-        // A missing result is checked at every evaluation. To save a request, this probe also returns the pods that had
-        // series earlier.
+        // A missing result is checked at every evaluation. To save requests, this probe also returns the pods that had
+        // series earlier, and counts the series that have a rate.
+        let is_empty = reading.value().is_none();
         let is_missing = matches!(reading, Reading::Missing { .. });
         loop {
             let (leaf, group) = scopes.next().expect("a selector has a scope");
-            let mut scope = Scope {
-                leaf,
-                group,
-                past_pods: None,
+            let mut scope = Scope::new(leaf, group);
+            let present = |probe: Probe<'_>| match probe.with_rate_text() {
+                Some(with_rate) if is_empty => Some(format!("{} or {with_rate}", probe.current_text())),
+                _ => Some(probe.current_text()),
             };
-            let present = |probe: Probe<'_>| Some(probe.current_text());
             let responses = if is_missing {
                 let past = |probe: Probe<'_>, span| Some(probe.ended_text(span));
                 self.fetch_with_past(&scope, present, past).await?
@@ -195,10 +197,13 @@ impl Store for Probes<'_> {
             self.confirm_down(&scope, &mut current).await?;
             // If the reading has no value, do not try a wider selector: it would only find the series of other
             // autoscalers.
-            let is_final = reading.value().is_none() && self.context.per_pod.is_none();
+            let is_final = is_empty && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
                 if is_missing {
                     scope.past_pods = Some(probe.past_pods(&rows)?);
+                }
+                if is_empty {
+                    scope.with_rate = Some(rows.count("with_rate")?);
                 }
                 return Ok((scope, current));
             }
@@ -210,6 +215,17 @@ impl Store for Probes<'_> {
             .fetch(&scope.delayed(delay), |probe| Some(probe.range_text()))
             .await?;
         Probe::range(&response)
+    }
+
+    async fn series_with_rate(&self, scope: &Scope) -> Result<u64, Failure> {
+        if let Some(known) = scope.with_rate {
+            return Ok(known);
+        }
+        Rows::new(&*self.fetch(scope, |probe| probe.with_rate_text()).await?)?.count("with_rate")
+    }
+
+    async fn scrape_interval(&self, scope: &Scope) -> Result<Option<SignedDuration>, Failure> {
+        Rows::new(&*self.fetch(scope, |probe| probe.interval_text()).await?)?.age("interval")
     }
 
     async fn resumed(&self, scope: &Scope, delay: SignedDuration) -> Result<u64, Failure> {
@@ -246,11 +262,7 @@ impl Store for Probes<'_> {
         if self.own_pods.is_none() {
             return Ok(Scrapes::default());
         }
-        let unshared = Scope {
-            leaf: scope.leaf.clone(),
-            group: None,
-            past_pods: None,
-        };
+        let unshared = Scope::new(scope.leaf.clone(), None);
         let known = |probe: Probe<'_>, span| probe.known_scrapes_text(span);
         let responses = self
             .fetch_with_past(&unshared, |probe| probe.scrapes_text(), known)
@@ -291,11 +303,16 @@ impl Store for Probes<'_> {
 }
 
 impl Scope {
-    fn delayed(&self, delay: SignedDuration) -> Self {
+    const fn new(leaf: Leaf, group: Option<Pick>) -> Self {
         Self {
-            leaf: self.leaf.delayed(delay),
-            group: self.group.clone(),
+            leaf,
+            group,
             past_pods: None,
+            with_rate: None,
         }
+    }
+
+    fn delayed(&self, delay: SignedDuration) -> Self {
+        Self::new(self.leaf.delayed(delay), self.group.clone())
     }
 }

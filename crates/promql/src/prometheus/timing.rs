@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use autoscaler_core::Failure;
+use autoscaler_core::probe::is_fill_looked_at;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
@@ -21,6 +22,8 @@ const LONGEST_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 pub struct SampleTimes {
     /// The time at which the source evaluated the request.
     pub now: Timestamp,
+    /// Whether the samples of a rate are late or too few. The result can then hide load without recommending a change.
+    pub may_read_low: bool,
     /// The sample times in milliseconds since the epoch, newest first.
     times: Vec<i64>,
 }
@@ -66,7 +69,12 @@ impl Prometheus {
         let mut times: Vec<i64> = times.collect::<Result<_, Failure>>()?;
         times.sort_unstable_by(|one, other| other.cmp(one));
         let now = time(rows.age("now")?.unwrap_or_default());
-        Ok(SampleTimes { now, times })
+        let may_read_low = rows.named("low").next().is_some();
+        Ok(SampleTimes {
+            now,
+            may_read_low,
+            times,
+        })
     }
 }
 
@@ -92,8 +100,25 @@ fn text(query: &PlannedQuery, interval: SignedDuration) -> String {
     let samples = current.chain(earlier).enumerate().map(numbered);
     let rows = samples
         .map(|sample| row("sample", &sample))
+        .chain(leaves.iter().filter_map(low_rate_text))
         .chain([row("now", "vector(time())")]);
     rows.collect::<Vec<_>>().join(" or ")
+}
+
+/// Returns a row that has a result if the newest sample of a rate is one and a half scrape intervals old, or if its
+/// series are older than the range but have no rate.
+fn low_rate_text(leaf: &Leaf) -> Option<String> {
+    let with_rate = leaf.with_rate()?;
+    let range = leaf.range.filter(|range| is_fill_looked_at(*range))?;
+    let times = leaf.function_of("timestamp", SignedDuration::ZERO);
+    let samples = leaf.function_over_range("count_over_time", range, range);
+    let late = format!("time() - max({times}) > 1.5 * {} / max({samples})", range.as_secs_f64());
+    let without_rate = format!("count({}) unless count({with_rate})", leaf.instant(range));
+    let current = leaf.instant(SignedDuration::ZERO);
+    Some(row(
+        "low",
+        &format!("(({late}) or ({without_rate})) and count({current})"),
+    ))
 }
 
 #[cfg(test)]
@@ -113,7 +138,12 @@ mod tests {
         ];
         for (name, times, next) in cases {
             let (now, times) = (Timestamp::from_second(1_000).unwrap(), times.to_vec());
-            let predicted = SampleTimes { now, times }.next(Duration::from_secs(15));
+            let predicted = SampleTimes {
+                now,
+                may_read_low: false,
+                times,
+            }
+            .next(Duration::from_secs(15));
             assert_eq!(predicted.map(Timestamp::as_millisecond), next, "{name}");
         }
     }

@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use autoscaler_core::{Cause, Failure, explain};
 use futures::future::try_join_all;
+use jiff::SignedDuration;
 use tokio::time::Instant;
 
 use super::Prometheus;
-use crate::checks::HISTORY;
 use crate::checks::facts::ScrapeTarget;
+use crate::checks::{HISTORY, short_range};
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
 use crate::pod_names::PodNames;
-use crate::probe::{Probe, Row, Rows, matchers, row};
+use crate::probe::{Probe, Row, Rows, matchers, row, scrape_intervals};
 use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
 
@@ -29,6 +30,8 @@ enum Origin {
     RecordingRule,
     /// A scrape job in which no scrape target is up.
     DeadJob(String),
+    /// A scrape job that is too slow for the range of the selector's rate, with the message that says so (R41).
+    SlowJob(String),
     Independent,
 }
 
@@ -102,6 +105,7 @@ impl Origin {
             Self::OwnPods => Some("the target's own pods".to_owned()),
             Self::RecordingRule => Some("a recording rule, which may read the target's own pods".to_owned()),
             Self::DeadJob(job) => Some(format!("the scrape job {job:?}, in which no scrape target is up")),
+            Self::SlowJob(message) => Some(format!("a scrape job for which {message}")),
         }
     }
 }
@@ -150,7 +154,7 @@ impl Check<'_> {
         if series.is_empty() {
             return Ok(Origin::NoSeries);
         }
-        let text = self.jobs_text(series).into();
+        let text = self.jobs_text(leaf, series).into();
         let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
         let rows = Rows::new(&response)?;
         let jobs = |name| rows.named(name).map(|row| row.label("job")).collect::<BTreeSet<_>>();
@@ -169,6 +173,11 @@ impl Check<'_> {
                 Origin::OwnPods
             } else if scraped.contains(job.as_str()) && !up.contains(job.as_str()) {
                 Origin::DeadJob(job.clone())
+            } else if let Some(slow) = rows.named("slow").find(|row| row.label("job") == job)
+                && let Ok(interval) = slow.age()
+                && let Some(cause) = short_range(leaf, interval, SignedDuration::ZERO)
+            {
+                Origin::SlowJob(explain::cause(&cause))
             } else {
                 Origin::Independent
             }
@@ -178,14 +187,14 @@ impl Check<'_> {
 
     /// Returns a probe about the scrape jobs of these series. It finds which jobs were scraped, which have a scrape
     /// target that is up, and which of the relevant scrape targets still exist.
-    fn jobs_text(&self, series: &[&Row<'_>]) -> String {
+    fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>]) -> String {
         let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
         let own = any_of(self.addresses.iter().map(String::as_str).collect());
         let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
         let jobs = format!("job=~{}", quoted(&of_series("job")));
         let history = HISTORY.as_secs();
-        let rows = [
+        let mut rows = vec![
             row(
                 "scraped",
                 &format!("count by (job) (last_over_time(up{{{jobs}}}[{history}s]))"),
@@ -196,6 +205,16 @@ impl Check<'_> {
                 &format!("count by (job, instance) (up{{{jobs},instance=~{instances}}})"),
             ),
         ];
+        // The selector may have no series while the target is idle, so `up` stands in for them.
+        if let (Some(_), Some(range)) = (leaf.rate_function, leaf.range) {
+            let up = format!("up{{{jobs}}}");
+            let intervals = scrape_intervals(&up, range, SignedDuration::ZERO);
+            let slow = format!(
+                "min by (job) {intervals} unless on (job) rate({up}[{}ms])",
+                range.as_millis()
+            );
+            rows.push(row("slow", &slow));
+        }
         rows.join(" or ")
     }
 

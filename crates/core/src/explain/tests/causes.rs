@@ -3,13 +3,17 @@
 use jiff::SignedDuration;
 
 use super::*;
-use crate::Cause;
+use crate::{Cause, RangeAdvice};
 
 #[test]
 fn each_data_check_has_its_own_message() {
     let selector = || "load".to_owned();
     let (count, range) = (Replicas::new(2), SignedDuration::from_mins(5));
     let (result, corrected) = (Quantity::from_units(400), Quantity::from_units(200));
+    let advice = |written, scrapes| {
+        let [written, scrapes, evaluations] = [written, scrapes, 15].map(SignedDuration::from_secs);
+        RangeAdvice::new(written, scrapes, evaluations)
+    };
     let causes = [
         Cause::ProbeFailed(Failure::of(FailureClass::Unreachable)),
         Cause::StaleSamples { selector: selector() },
@@ -77,6 +81,18 @@ fn each_data_check_has_its_own_message() {
         Cause::CannotWake {
             reason: "its probe failed".to_owned(),
         },
+        Cause::TooFewSamples { selector: selector() },
+        Cause::ShortRange {
+            selector: selector(),
+            advice: advice(60, 60),
+            grows_with_range: false,
+        },
+        Cause::ShortRange {
+            selector: selector(),
+            advice: advice(30, 20),
+            grows_with_range: true,
+        },
+        Cause::LongRange(advice(300, 15)),
     ];
     assert_snapshot!(causes.map(|found| cause(&found)).join("\n"));
 }

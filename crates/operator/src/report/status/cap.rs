@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use super::time;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
+use crate::evaluate::observe::Seen;
 
 /// Sets the fields that the next leader needs, and the condition.
 pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
@@ -18,10 +19,18 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     if matches!(acted, Acted::Blocked { blocked, .. } if blocked.is_transient) {
         return;
     }
-    let reading = acted.decided().and_then(|decided| decided.seen.cap_reading.as_ref());
-    let verdict = reading.map(|reading| cap_available(cap, reading));
+    let verdict = acted.decided().and_then(|decided| verdict(cap, &decided.seen));
     let generation = Some(autoscaler.snapshot.generation);
     FeatureCondition::ReplicaCapAvailable.set(&mut status.conditions, verdict, generation, now);
+}
+
+fn verdict(cap: Option<Cap>, seen: &Seen) -> Option<(FeatureReason, String)> {
+    let name = &seen.spec.cap.as_ref()?.name;
+    if let Some(finding) = seen.details.findings.iter().find(|finding| finding.is_about(name)) {
+        let message = format!("{name} sets no cap, because {}", explain::cause(&finding.cause));
+        return Some((feature::CAP_QUERY_FAILED, message));
+    }
+    Some(cap_available(cap, seen.cap_reading.as_ref()?))
 }
 
 fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String) {

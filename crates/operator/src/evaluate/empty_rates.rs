@@ -1,0 +1,126 @@
+//! Checks whether a rate lacks samples, for the results that no other probe examines (R41).
+//!
+//! Such a rate makes its query return nothing, NaN or a default value. A healthy, idle workload can have the same result
+//! for days, so each result is checked when it appears, and again only if it matters.
+
+use autoscaler_core::{Cause, Failure, Finding, Quantity, Reading};
+use autoscaler_promql::QueryPlan;
+use futures::future::join_all;
+
+use super::decide::Decided;
+use super::observe::Seen;
+use super::probe::probe_context;
+use super::query_deadline::QueryDeadline;
+use crate::autoscaler::spec::QueryMetric;
+use crate::autoscaler::{Autoscaler, CheckedResult};
+use crate::context::Context;
+
+/// The outcome of the check of one query.
+pub(crate) struct RateCheck {
+    metric: String,
+    result: CheckedResult,
+    found: Result<Option<Cause>, Failure>,
+}
+
+/// Returns the queries to check. Keeps in `checked` only the results that need no new check.
+pub(crate) fn find_due<'a>(
+    decided: &'a Decided,
+    checked: &mut Vec<CheckedResult>,
+) -> Vec<(&'a QueryMetric, CheckedResult)> {
+    let Decided { decision, seen, .. } = decided;
+    let may_change = decided.needs_probe() || decision.change().is_some();
+    let is_scaling_up = may_change && decision.merged().is_some_and(|(_, wanted)| wanted > decision.current);
+    let matters = may_change || decision.metrics().any(|step| step.blocks_since().is_some());
+
+    let known = std::mem::take(checked);
+    let mut due = Vec::new();
+    let mut add = |metric: &'a QueryMetric, reading: &Reading, must_repeat: bool| {
+        if !metric.checks.is_checked || !metric.query.plan().is_ok_and(QueryPlan::has_rate) {
+            return;
+        }
+        let result = CheckedResult {
+            query: metric.query.shared_text(),
+            has_load: reading.value().map(|value| value > Quantity::ZERO),
+        };
+        if known.contains(&result) && !must_repeat {
+            checked.push(result);
+        } else if !is_scaling_up {
+            due.push((metric, result));
+        }
+    };
+    for (metric, read) in seen.spec.metrics.iter().zip(&seen.observation.readings) {
+        let Some(metric) = metric.as_query() else { continue };
+        // The proof of R4 includes this check.
+        if metric.checks.counts_as_zero(&read.reading) || decision.is_asleep() && !metric.may_wake() {
+            continue;
+        }
+        let has_constant = metric.query.plan().is_ok_and(|plan| plan.has_constant);
+        if is_empty(&read.reading) {
+            add(metric, &read.reading, matters);
+        } else if has_constant && read.reading.is_unprobed() && !decided.needs_probe() {
+            add(metric, &read.reading, false);
+        }
+    }
+    if let (Some(cap), Some(reading)) = (&seen.spec.cap, &seen.cap_reading) {
+        let is_partial = matches!(reading, Reading::Partial { .. });
+        if is_empty(reading) || is_partial || decision.trail.cap.is_some() {
+            add(cap, reading, is_partial);
+        }
+    }
+    due
+}
+
+const fn is_empty(reading: &Reading) -> bool {
+    matches!(reading, Reading::Missing { .. } | Reading::NotANumber { .. })
+}
+
+/// Probes the rates of these queries.
+pub(crate) async fn check(
+    context: &Context,
+    decided: &Decided,
+    due: Vec<(&QueryMetric, CheckedResult)>,
+) -> Vec<RateCheck> {
+    let Decided { decision, seen, .. } = decided;
+    let deadline = QueryDeadline::begin(context, seen.spec.interval).deadline;
+    let mut checks = Vec::new();
+    for (metric, result) in due {
+        let Ok(prometheus) = seen.sources.client(&metric.source) else {
+            continue;
+        };
+        let settings = probe_context(seen, metric, &decision.history);
+        checks.push(async move {
+            RateCheck {
+                metric: metric.name.clone(),
+                result,
+                found: prometheus.check_rates(&metric.query, &settings, deadline).await,
+            }
+        });
+    }
+    join_all(checks).await
+}
+
+/// Adds what the checks have found to the inputs of the next decision.
+pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Autoscaler) {
+    let findings = &mut seen.details.findings;
+    for RateCheck { metric, result, found } in checks {
+        let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
+        match found {
+            // The next evaluation tries again.
+            Err(_) => {}
+            Ok(None) => autoscaler.checked_results.push(result),
+            // A cap that can never see the load would block every scale-up.
+            Ok(Some(cause @ Cause::ShortRange { .. })) if is_cap => {
+                seen.cap_reading = Some(Reading::Missing { source_proven: false });
+                findings.push(Finding::new(metric, cause));
+            }
+            Ok(Some(_)) if is_cap => {}
+            // Request the full probe, which holds or corrects a number.
+            Ok(Some(_)) if result.has_load.is_some() => autoscaler.memory.history.has_late_samples = true,
+            Ok(Some(cause)) => {
+                // Earlier findings only guess why the result is empty.
+                findings.retain(|finding| !matches!(finding.cause, Cause::SeriesEnded | Cause::NoReadyPod));
+                findings.push(Finding::new(metric, cause));
+            }
+        }
+    }
+}
