@@ -176,7 +176,7 @@ pub async fn before_change<S: Store>(
             return checked;
         }
     };
-    let is_total = context.per_pod.is_none() && !plan.is_mean && plan.latency_range.is_none();
+    let is_total = context.per_pod.is_none() && !plan.is_mean && !plan.is_quantile;
     // These run concurrently, so that the check of the ranges does not delay a scale-up.
     let (too_few, mut checked) = join(
         Box::pin(ranges::find_too_few_samples(store, &selectors, is_total, context)),

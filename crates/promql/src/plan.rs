@@ -47,6 +47,10 @@ pub const MAX_LEAVES: usize = 16;
 /// The longest duration that a planned query may use. Prometheus' own limit is 292 years.
 pub const MAX_LOOK_BACK: SignedDuration = SignedDuration::from_hours(366 * 24);
 
+/// The parse error for a query that was copied from a dashboard.
+pub const GRAFANA_VARIABLE: &str =
+    "only Grafana fills in variables such as $__rate_interval, so write a range such as [2m] instead";
+
 /// The stack size of the parser thread. Parsing, type checking and dropping the syntax tree are all recursive. A
 /// quarter of this size is enough for any query of [`bounds::MAX_BYTES`], even in debug builds and without the limits
 /// on nesting and operators. Unused stack pages cost no memory.
@@ -145,6 +149,8 @@ pub struct QueryPlan {
     pub look_back: SignedDuration,
     /// Whether the result is an average or a ratio, and so does not increase with the number of pods.
     pub is_mean: bool,
+    /// Whether the result is a quantile, which does not increase with the number of pods either.
+    pub is_quantile: bool,
     /// The name of the counter, if the query returns a raw counter, whose value only increases.
     pub counter: Option<String>,
     /// The labels that the query sets itself, by relabelling or in a join.
@@ -315,6 +321,10 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
     if !query.is_closed {
         return Err(PlanError::NotUnderstood);
     }
+    if query.text.contains("$__") || query.text.contains("${__") {
+        let why = GRAFANA_VARIABLE.to_owned();
+        return Err(PlanError::NotParsed { why });
+    }
     let expression = promql_parser::parser::parse(&query.text).map_err(literals::not_parsed)?;
     let leaves = leaves::collect(&expression, query)?;
     let look_back = leaves
@@ -326,6 +336,7 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         leaves,
         look_back,
         is_mean: mean::is_mean(&expression),
+        is_quantile: mean::is_quantile(&expression),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
         latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),

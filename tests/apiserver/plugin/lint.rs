@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_testkit::prometheus::PrometheusOptions;
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use serde_json::{Value, json};
 
 use super::{autoscaler, hpa, mas, patched, viewer};
@@ -67,12 +67,35 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
         viewer(&env).await(&format!("lint -o json --prometheus {}", env.prometheus.url())).await;
     // A warning precedes this line if another test has installed KEDA's CRD.
     assert!(
-        code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6, of which warnings: 1\n"),
+        code == 1 && errors.ends_with("error: autoscalers checked: 7, findings: 6, of which warnings: 2\n"),
         "{errors}{output}"
     );
     let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
     let found: Vec<_> = findings.iter().map(|it| json!([it["rule"], it["better"]])).collect();
     assert_eq!(found, cases.map(|(.., expected)| expected));
+}
+
+#[tokio::test]
+async fn r42_lint_says_which_range_to_write() {
+    let span = (Duration::from_hours(1), Duration::from_mins(15));
+    let count = |age: Duration| age.as_secs_f64();
+    let options = PrometheusOptions::default().with_history_ahead("hits_total", span, Duration::from_secs(15), count);
+    let server = Prometheus::start(options).await.unwrap();
+    for (range, expected, terms) in [
+        ("5m", 0, ["findings: 0", "[1m] is enough"]),
+        ("15s", 1, ["findings: 1", "hits_total[1m]"]),
+        ("$__rate_interval", 1, ["Grafana", "[2m]"]),
+    ] {
+        let query = format!("sum(rate(hits_total[{range}]))");
+        let manifest = autoscaler(&json!([{"prometheus": {"query": query}, "target": {"averageValue": 50}}]));
+        let command = ["lint", "--strict", "-f", "-", "--prometheus", &server.url()];
+        let (code, output, errors) = mas(&command, manifest.to_string().as_bytes()).await;
+        let text = output + &errors;
+        assert!(
+            code == expected && terms.iter().all(|term| text.contains(term)),
+            "{text}"
+        );
+    }
 }
 
 #[tokio::test]
@@ -190,8 +213,14 @@ async fn guesses_fail_only_with_strict_and_prometheus_replaces_them_with_facts()
         (
             "sum(rate(served[1m]))",
             &["--scrape-interval=30s"],
+            json!([0, ["warning ShortRange"]]),
+        ),
+        (
+            "sum(rate(served[1m]))",
+            &["--scrape-interval=1m"],
             json!([1, ["error ShortRange"]]),
         ),
+        ("sum(rate(served[2m]))", &["--strict"], json!([0, []])),
         ("sum(rate(served[1m]))", &[&prometheus], json!([0, []])),
         (
             "sum(rate(backlog_total[1m]))",

@@ -1,5 +1,6 @@
 //! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
+use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Cause, explain};
 use autoscaler_promql::archive::Archive;
 use autoscaler_promql::{Pick, ProbeContext};
@@ -12,7 +13,7 @@ use crate::metric::Metric;
 pub(super) struct Found {
     /// Problems that block scaling until the user acts.
     pub(super) mistakes: Vec<Mistake>,
-    /// Problems that the operator compensates for, or that resolve on their own.
+    /// Advice, and problems that the operator compensates for or that resolve on their own.
     pub(super) notes: Vec<String>,
 }
 
@@ -28,6 +29,8 @@ pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Met
     let limit = written.query.max_sample_age(query.look_back_seconds()).duration();
     let context = ProbeContext {
         namespace: autoscaler.namespace.clone(),
+        interval: autoscaler.policy.interval.duration(),
+        reports_long_range: autoscaler.spec.membership.is_none() && QueuePart::from_name(metric.name()).is_none(),
         ..ProbeContext::new(limit)
     };
     let limit = explain::span(limit);

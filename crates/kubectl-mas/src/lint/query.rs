@@ -12,7 +12,7 @@ use jiff::SignedDuration;
 use super::finding::{Mistake, QUERY, Rule};
 use crate::metric::Metric;
 
-/// The minimum number of scrapes that a query's range must cover. A rate needs two samples, so four scrapes allow for
+/// The number of scrapes that a query's range should cover. A rate needs two samples, so four scrapes allow for
 /// one failed and one late scrape.
 const SCRAPES_IN_A_RANGE: i32 = 4;
 
@@ -56,22 +56,8 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
         Err(error) => return refusal(error, QUERY, facts.has_prometheus).into_iter().collect(),
     };
     let known = facts.scrape_interval.or(given);
-    let interval = known.unwrap_or(USUAL_SCRAPE_INTERVAL);
-    let least = interval.saturating_mul(SCRAPES_IN_A_RANGE);
-    let range = least.unsigned_abs().max(Duration::from_secs(1));
-    let shortest = plan.leaves.iter().filter_map(|leaf| leaf.range).min();
-    let short = shortest.filter(|range| *range < least).map(|range| {
-        let how_often = match facts.scrape_interval {
-            Some(_) => format!("its series are scraped every {interval:#}"),
-            None => format!("if Prometheus scrapes every {interval:#} (--scrape-interval)"),
-        };
-        let message = format!(
-            "a range of {range:#} covers fewer than four scrapes, so the query may return nothing: {how_often}"
-        );
-        Mistake::new(Rule::ShortRange, QUERY, message)
-            .better(query.with_fixes(&[Fix::Ranges(least.unsigned_abs())]))
-            .guessed(known.is_none())
-    });
+    let range = advised_range(known);
+    let short = short_range(query, facts, known);
     let is_zero_anyway = metric.policy.when_missing == WhenMissing::Zero;
     let zero = query
         .with_fixes(&[Fix::Zero])
@@ -94,6 +80,50 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
         .chain(others)
         .chain(rate_of_gauge(plan, facts))
         .collect()
+}
+
+fn advised_range(scrape_interval: Option<SignedDuration>) -> Duration {
+    let range = scrape_interval
+        .unwrap_or(USUAL_SCRAPE_INTERVAL)
+        .saturating_mul(SCRAPES_IN_A_RANGE);
+    range.unsigned_abs().max(Duration::from_secs(1))
+}
+
+/// Reports a range of fewer than four scrapes. It is an error only if its function can never rely on enough samples.
+/// Without a `known` scrape interval, reports only such a range, as a warning.
+fn short_range(query: &PlannedQuery, facts: &Facts, known: Option<SignedDuration>) -> Option<Mistake> {
+    let interval = known.unwrap_or(USUAL_SCRAPE_INTERVAL);
+    let advised = advised_range(known);
+    let leaves = &query.plan().ok()?.leaves;
+    let problem = if let Some(range) = too_short(query, interval) {
+        format!("a range of {range:#} holds too few samples, so the query may return nothing")
+    } else {
+        let range = leaves.iter().filter_map(|leaf| leaf.range).min()?;
+        if known.is_none() || range.unsigned_abs() >= advised {
+            return None;
+        }
+        format!("a range of {range:#} covers fewer than four scrapes, so a failed or late scrape can lower the result")
+    };
+    let how_often = match facts.scrape_interval {
+        Some(_) => format!("its series are scraped every {interval:#}"),
+        None => format!("if Prometheus scrapes every {interval:#} (--scrape-interval)"),
+    };
+    let mistake = Mistake::new(Rule::ShortRange, QUERY, format!("{problem}: {how_often}"));
+    let is_certain = known.is_some() && too_short(query, interval).is_some();
+    Some(
+        mistake
+            .better(query.with_fixes(&[Fix::Ranges(advised)]))
+            .guessed(!is_certain),
+    )
+}
+
+/// Returns a range of the query that covers fewer scrapes than its function needs samples.
+pub(super) fn too_short(query: &PlannedQuery, scrape_interval: SignedDuration) -> Option<SignedDuration> {
+    query.plan().ok()?.leaves.iter().find_map(|leaf| {
+        let samples = if leaf.rate_function.is_some() { 2 } else { 1 };
+        leaf.range
+            .filter(|range| *range < scrape_interval.saturating_mul(samples))
+    })
 }
 
 /// Reports a counter without a rate. The fix asks for a new target value, because the old one would scale down.
@@ -156,7 +186,7 @@ fn pitfall_mistake(pitfall: &Pitfall, metric: &Metric) -> Option<Mistake> {
         Pitfall::RateOfSum => (
             Rule::RateOfSum,
             "the rate of a sum jumps whenever one of its counters restarts or ends",
-            "take the rate first, as in sum(rate(…[5m]))",
+            "take the rate first, as in sum(rate(…[2m]))",
         ),
         Pitfall::BareRate | Pitfall::ByPod | Pitfall::Quantile | Pitfall::RawMetric(_) => return None,
     };

@@ -7,11 +7,12 @@ use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
+use autoscaler_promql::plan::GRAFANA_VARIABLE;
 use autoscaler_promql::{PlanError, PlannedQuery, When, label};
 use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
-use super::query::Facts;
+use super::query::{Facts, too_short};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
 use crate::prometheus::{is_query_error, scrape_interval, to_error};
@@ -39,10 +40,11 @@ pub(super) async fn mistakes(
     let series = match archive.ask(&text, namespace, When::At(now)).await {
         Ok(response) => response.series,
         Err(rejection) if is_query_error(&rejection) => {
-            return Ok((
-                vec![Mistake::new(Rule::RefusedQuery, QUERY, to_error(rejection).to_string())],
-                facts,
-            ));
+            let mut mistake = Mistake::new(Rule::RefusedQuery, QUERY, to_error(rejection).to_string());
+            if matches!(query.plan(), Err(PlanError::NotParsed { why }) if why == GRAFANA_VARIABLE) {
+                mistake = mistake.better(GRAFANA_VARIABLE.to_owned());
+            }
+            return Ok((vec![mistake], facts));
         }
         Err(rejection) => return Err(to_error(rejection)),
     };
@@ -64,6 +66,8 @@ pub(super) async fn mistakes(
         .is_none_or(|plan| !plan.counter.as_ref().is_some_and(is_raw_counter));
 
     let mistake = match (series.as_slice(), &written.query.per_pod) {
+        // The rule ShortRange has the cause, and whenMissing: Zero would be the wrong remedy.
+        ([], _) if absent.is_none() && slowest.is_some_and(|interval| too_short(query, interval).is_some()) => None,
         ([], _) if metric.may_be_empty() => absent.map(|selector| no_series(Some(selector)).guessed(true)),
         // The series may well exist in another source than the one that was asked.
         ([], _) if metric.policy.when_missing == WhenMissing::Hold => {

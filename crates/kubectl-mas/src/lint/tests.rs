@@ -59,6 +59,12 @@ async fn linted(text: &str) -> Vec<String> {
 
 #[rstest]
 #[case("sum(rate(a_total[1m]))", "averageValue", "12 ShortRange sum(rate(a_total[4m]))")]
+#[case("sum(rate(a_total[2m]))", "averageValue", "12 ShortRange? sum(rate(a_total[4m]))")]
+#[case(
+    "sum(max_over_time(a[1m]))",
+    "averageValue",
+    "12 ShortRange? sum(max_over_time(a[4m]))"
+)]
 #[case(
     "sum(a_total)",
     "averageValue",

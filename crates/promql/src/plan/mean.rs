@@ -1,7 +1,10 @@
-//! Detects a query that returns an average or a ratio. Such a result must not be divided by the replica count again.
+//! Detects a query that returns an average, a ratio or a quantile. Such a result must not be divided by the replica
+//! count.
 
 use promql_parser::parser::value::ValueType;
-use promql_parser::parser::{AggregateExpr, BinaryExpr, Call, Expr, ParenExpr, SubqueryExpr, UnaryExpr};
+use promql_parser::parser::{
+    AggregateExpr, BinaryExpr, Call, Expr, MatrixSelector, ParenExpr, SubqueryExpr, UnaryExpr,
+};
 
 pub(super) fn is_mean(expression: &Expr) -> bool {
     match expression {
@@ -30,6 +33,25 @@ pub(super) fn is_mean(expression: &Expr) -> bool {
     }
 }
 
+/// Returns whether the result is a quantile of a histogram or a summary, or the mean of a native histogram.
+pub(super) fn is_quantile(expression: &Expr) -> bool {
+    match expression {
+        Expr::Call(call) if ["histogram_quantile", "histogram_avg"].contains(&call.func.name) => true,
+        Expr::Call(call) => call.args.args.iter().any(|argument| is_quantile(argument)),
+        Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
+            vs.matchers.matchers.iter().any(|matcher| matcher.name == "quantile")
+        }
+        // A sum over the pods grows with their number.
+        Expr::Aggregate(AggregateExpr { op, expr, .. }) => op.to_string() != "sum" && is_quantile(expr),
+        Expr::Paren(ParenExpr { expr }) | Expr::Subquery(SubqueryExpr { expr, .. }) => is_quantile(expr),
+        Expr::Binary(BinaryExpr { op, lhs, rhs, .. }) => match (&**lhs, &**rhs) {
+            (Expr::NumberLiteral(_), other) | (other, Expr::NumberLiteral(_)) => is_quantile(other),
+            _ => op.is_set_operator() && is_quantile(lhs),
+        },
+        Expr::Unary(_) | Expr::NumberLiteral(_) | Expr::StringLiteral(_) | Expr::Extension(_) => false,
+    }
+}
+
 /// Returns whether the expression describes a single replica, as `max(capacity)` does.
 fn is_per_replica(expression: &Expr) -> bool {
     match expression {
@@ -42,6 +64,23 @@ fn is_per_replica(expression: &Expr) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::plan::QueryPlan;
+
+    #[test]
+    fn quantiles_are_distinguished_from_totals() {
+        for (query, is_quantile) in [
+            (
+                "1000 * histogram_quantile(0.95, sum by (le) (rate(a_bucket[5m]))) or vector(0)",
+                true,
+            ),
+            ("max(histogram_quantile(0.95, job:a_bucket:rate5m))", true),
+            (r#"max(max_over_time(a{quantile="0.95"}[1m]))"#, true),
+            (r#"sum(a{quantile="0.95"})"#, false),
+            ("histogram_quantile(0.9, rate(a[5m])) * sum(rate(b[5m]))", false),
+            ("quantile_over_time(0.9, sum(jobs)[5m:])", false),
+        ] {
+            assert_eq!(QueryPlan::new(query).unwrap().is_quantile, is_quantile, "{query}");
+        }
+    }
 
     #[test]
     fn averages_and_ratios_are_distinguished_from_totals() {
