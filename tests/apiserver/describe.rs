@@ -5,6 +5,7 @@ mod shortage;
 
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::wait::eventually;
+use serde_json::json;
 
 use crate::operator::Operator;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
@@ -177,7 +178,41 @@ async fn likely_query_mistakes_are_shown_with_a_fix() {
     env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
         .await;
     let text = env.describe("web").await;
-    text.assert_line(&["Reason:", "averageValue", "use value"]);
+    text.assert_line(&["Summary:", "averageValue", "use value"]);
     text.assert_line(&["Summary:", "metric sent", "counter"]);
-    text.assert_has("rate(mails_sent_total[5m])");
+    text.assert_has("rate(mails_sent_total[2m])");
+}
+
+#[tokio::test]
+async fn summary_names_the_remedy_of_each_first_mistake() {
+    let env = TestEnv::new("first-mistakes").await;
+    env.exporter.set(r#"delay{quantile="0.95",path="a"}"#, 1.0);
+    env.exporter.set(r#"delay{quantile="0.95",path="b"}"#, 2.0);
+    let delay = format!(r#"delay{{namespace="{}",quantile="0.95"}}"#, env.namespace);
+    env.prometheus
+        .wait_for(&format!("count({delay})"), |count| count > 1.0)
+        .await;
+    let _operator = env.operator().await;
+    let metric = |name, query| json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": 1}});
+    for (name, query, terms) in [
+        ("quantile", format!("max({delay})"), ["quantile", "averageValue"]),
+        ("nan", format!("sum({delay}) * 0 / 0"), ["whenNaN", "Zero"]),
+        ("several", delay.clone(), ["sum", "perPod"]),
+        (
+            "grafana",
+            format!("sum(rate({delay}[$__rate_interval]))"),
+            ["Grafana", "2m"],
+        ),
+    ] {
+        let alone = vec![metric("load", query.clone())];
+        let beside = vec![metric("other", "vector(1)".to_owned()), metric("load", query)];
+        for (name, metrics) in [(name.to_owned(), alone), (format!("{name}-beside"), beside)] {
+            env.create_workload("Deployment", &name, 3).await;
+            env.create(&env.beta("Deployment", &name, json!({"metrics": metrics})))
+                .await;
+            env.wait_summary_mentions(&name, &terms).await;
+        }
+    }
+    // The hint does not block scaling.
+    env.wait_wanted("Deployment", "quantile", 2).await;
 }

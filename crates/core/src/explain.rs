@@ -53,8 +53,9 @@ pub fn summary(decision: &Decision) -> String {
     let mut clauses: Vec<String> = pod_delay(decision).into_iter().collect();
     for step in decision.metrics().filter(|step| decision.winner() != Some(step)) {
         let blocks = |limit: &mut &Limit| matches!(&limit.cause, LimitCause::MetricNotFresh { metric, .. } if *metric == step.metric);
-        // The findings of a blocking metric are more specific than its limit.
-        let replaces_limit = decision.findings(&step.metric).next().is_some() && limit.take_if(blocks).is_some();
+        // The findings or the remedy of a blocking metric are more specific than its limit.
+        let has_details = decision.findings(&step.metric).next().is_some() || metrics::remedy(decision, step).is_some();
+        let replaces_limit = has_details && limit.take_if(blocks).is_some();
         if replaces_limit || estimates().any(|it| it.is_about(&step.metric)) {
             clauses.push(metric_of(decision, step));
         }

@@ -59,10 +59,13 @@ const fn is_warned(reading: &Reading) -> bool {
     )
 }
 
-/// Returns the messages of a metric's findings, each after a semicolon. Omits `CannotWake`, which `last_replica`
-/// reports. During a scale-up and its first minute, data is expected to be missing, so the messages do not say how to
-/// skip a check.
+/// Returns the messages of a metric's findings or its remedy, each after a semicolon. Omits `CannotWake`, which
+/// `last_replica` reports. During a scale-up and its first minute, data is expected to be missing, so the messages do
+/// not say how to skip a check.
 fn findings(decision: &Decision, step: &MetricStep) -> String {
+    if let Some(remedy) = remedy(decision, step) {
+        return format!("; {remedy}");
+    }
     let findings = decision.findings(&step.metric);
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
     let text = findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding));
@@ -71,6 +74,22 @@ fn findings(decision: &Decision, step: &MetricStep) -> String {
         return text.replace(causes::SKIP, "");
     }
     text
+}
+
+/// Returns the remedy for a query that returns NaN or several series, unless a data check has found the cause.
+pub(super) fn remedy(decision: &Decision, step: &MetricStep) -> Option<&'static str> {
+    let is_explained = decision.findings(&step.metric).next().is_some();
+    if is_explained || step.blocks_since().is_none() || source(step) != Source::Query {
+        return None;
+    }
+    let is_queue = decision.queue_of(step).is_some();
+    match step.reading {
+        Reading::NotANumber { .. } if !is_queue => Some("if NaN means that there are no requests, set whenNaN: Zero"),
+        Reading::TooMany { .. } if is_queue => Some("aggregate them with sum(...)"),
+        Reading::TooMany { pod: None, .. } => Some("aggregate them with sum(...), or set perPod if each pod has one"),
+        Reading::TooMany { pod: Some(_), .. } => Some("aggregate them with sum by (namespace, pod) (...)"),
+        _ => None,
+    }
 }
 
 /// Describes a metric's reading and the findings of its data checks. Omits its target value.

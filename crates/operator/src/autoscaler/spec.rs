@@ -8,7 +8,7 @@ use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Ready
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
-use autoscaler_core::{Policy, Seconds};
+use autoscaler_core::{Policy, Seconds, TargetKind};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
@@ -177,7 +177,9 @@ impl CompiledSpec {
             queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
             is_ready_without_metrics: spec.ready_policy == Some(ReadyPolicy::IgnoreMetrics),
-            flaws: queries().filter_map(counter_warning).collect(),
+            flaws: queries()
+                .filter_map(|metric| counter_warning(metric).or_else(|| average_warning(metric, &policy)))
+                .collect(),
             policy,
             metrics,
             interval,
@@ -256,7 +258,28 @@ fn counter_warning(metric: &QueryMetric) -> Option<String> {
     let counter = metric.query.plan().ok()?.counter.as_ref()?;
     let name = &metric.name;
     Some(format!(
-        "the query of metric {name} reads a counter, {counter}, which only grows: read rate({counter}[5m]) instead"
+        "the query of metric {name} reads a counter, {counter}, which only grows: read rate({counter}[2m]) instead"
+    ))
+}
+
+/// Returns a warning if `averageValue` divides an average or a quantile by the replica count. Such a metric rarely
+/// recommends more than a few replicas. An average over copies of one total is right, so the warning is conditional.
+fn average_warning(metric: &QueryMetric, policy: &Policy) -> Option<String> {
+    let name = &metric.name;
+    let target = policy.metrics.iter().find(|it| it.name == *name)?.target?;
+    if target.kind() != TargetKind::AverageValue || metric.checks.per_pod.is_some() {
+        return None;
+    }
+    let plan = metric.query.plan().ok()?;
+    let result = if plan.is_quantile {
+        "a quantile, such as a latency"
+    } else if plan.is_mean {
+        "an average over the target's pods or requests"
+    } else {
+        return None;
+    };
+    Some(format!(
+        "if metric {name} is {result}, use value instead of averageValue, which divides it by the replica count"
     ))
 }
 

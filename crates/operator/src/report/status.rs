@@ -219,7 +219,6 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
     };
     let notes = [
         unprobeable(seen, step),
-        divided_twice(seen, step),
         not_picked(seen, step),
         planning::no_forecast(seen, &step.metric),
     ];
@@ -258,16 +257,6 @@ fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
             labels.join(", ")
         )
     })
-}
-
-/// Returns a warning if the query already computes an average, and the `averageValue` target divides it by the replica
-/// count again. Such a metric rarely recommends more than a few replicas.
-fn divided_twice(seen: &Seen, step: &MetricStep) -> Option<String> {
-    let metric = seen.spec.query(&step.metric)?;
-    let is_divided = step.target?.kind() == TargetKind::AverageValue && metric.checks.per_pod.is_none();
-    let is_mean = metric.query.plan().ok()?.is_mean;
-    let hint = "the query returns an average or a ratio, and averageValue divides it by the replicas again: use value";
-    (is_divided && is_mean).then(|| hint.to_owned())
 }
 
 /// Returns a note on why the data checks cannot probe a query, if they cannot. The only protection is then to block
