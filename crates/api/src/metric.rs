@@ -62,9 +62,9 @@ pub struct Metric {
 pub struct PrometheusQuery {
     /// The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series.
     /// If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose
-    /// range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+    /// range must cover two scrapes, and should cover four. `[2m]` works if Prometheus scrapes at least once a minute.
     ///
-    /// Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
+    /// Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[2m]))`
     #[schemars(length(min = 1, max = MAX_QUERY))]
     pub query: String,
 
@@ -89,7 +89,7 @@ pub struct PrometheusQuery {
     /// value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range
     /// of the query counts as if its value were exactly averageValue.
     ///
-    /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
+    /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PerPod")]
     pub per_pod: Option<PerPod>,

@@ -193,7 +193,7 @@ pub struct PrometheusMetric {
     /// request. They also share the checks of the data's age and coverage. Without this field, the query must return
     /// one series.
     ///
-    /// Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
+    /// Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "labels")]
     pub series: Option<BTreeMap<String, String>>,
