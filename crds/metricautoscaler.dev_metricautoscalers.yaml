@@ -318,7 +318,7 @@ spec:
 
                             Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
 
-                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
+                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
                           properties:
                             namespaceLabel:
                               description: "Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods with the same name. Default: namespace."
@@ -337,9 +337,9 @@ spec:
                           type: object
                         query:
                           description: |-
-                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover two scrapes, and should cover four. `[2m]` works if Prometheus scrapes at least once a minute.
 
-                            Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
+                            Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[2m]))`
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -1912,7 +1912,7 @@ spec:
 
                             Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
 
-                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[5m]))`
+                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
                           type: object
                           properties:
                             namespaceLabel:
@@ -1931,9 +1931,9 @@ spec:
                                 message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
                         query:
                           description: |-
-                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover at least four scrapes: `[5m]` if Prometheus scrapes once a minute.
+                            The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover two scrapes, and should cover four. `[2m]` works if Prometheus scrapes at least once a minute.
 
-                            Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[5m]))`
+                            Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[2m]))`
                           type: string
                           maxLength: 4096
                           minLength: 1
@@ -1941,7 +1941,7 @@ spec:
                           description: |-
                             Labels that select one series from a result that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must return one series.
 
-                            Example, for `sum by (namespace, service) (rate(http_requests_total[5m]))`: `{namespace: shop, service: cart}`
+                            Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
                           type: object
                           maxProperties: 16
                           minProperties: 1

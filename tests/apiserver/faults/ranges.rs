@@ -62,7 +62,7 @@ fn forms(rate: &str) -> Vec<(&'static str, Value)> {
     let nan = format!("{or_zero} * {or_zero} / {or_zero}");
     let queue = json!({"waiting": "sum(idle)", "arrivals": or_zero, "jobSeconds": 1, "jobsPerReplica": 50});
     let duration = json!({
-        "waiting": "sum(idle)", "arrivals": "vector(1)", "jobSecondsFrom": rate, "jobSeconds": 1, "jobsPerReplica": 50,
+        "waiting": "sum(idle)", "arrivals": "sum(idle) + 1", "jobSecondsFrom": rate, "jobSeconds": 1, "jobsPerReplica": 50,
     });
     let cap = json!({"query": format!("ceil({or_zero} / 50)")});
     vec![
@@ -257,7 +257,13 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
         ("other", 4, json!({"metrics": [metric(rate), constant(400)]}), None),
         ("queue", 3, json!({"queue": queue}), None),
     ];
-    for (name, replicas, fields, advised) in cases {
+    for (name, replicas, mut fields, advised) in cases {
+        // The interval limits the timeout of a probe, and a scale-up does not wait for a second attempt.
+        fields
+            .as_object_mut()
+            .unwrap()
+            .entry("intervalSeconds")
+            .or_insert(json!(15));
         create(&env, name, replicas, fields).await;
         let event = eventually("a change", DEADLINE, || async {
             env.events(name, "SuccessfulRescale")

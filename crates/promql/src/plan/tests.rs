@@ -27,6 +27,7 @@ fn line(leaf: &Leaf) -> String {
         lingers: _,
         is_in_rate: _,
         is_declared: _,
+        rate_function: _,
         partners: _,
     } = leaf;
     let range = range.map_or_else(String::new, |range| {
