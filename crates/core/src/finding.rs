@@ -198,8 +198,7 @@ pub enum Cause {
         /// The slots of `maxReplicas`.
         slots: Quantity,
     },
-    /// A selector has series, but none has the two samples that its function needs. They have just begun or resumed
-    /// (R41).
+    /// Series of a selector have just begun or resumed, and lack the two samples that its function needs (R41).
     TooFewSamples {
         /// The selector.
         selector: String,

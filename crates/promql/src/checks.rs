@@ -21,9 +21,8 @@ use jiff::{SignedDuration, Timestamp};
 use crate::plan::{Correction, Leaf, QueryPlan};
 use crate::response::QueryResult;
 pub use context::{ProbeContext, Workload};
-use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 pub(crate) use inspect::inspect;
-pub use ranges::interval_periods;
 pub(crate) use ranges::{check_rates, short_range};
 use selected::Selected;
 
@@ -42,8 +41,8 @@ pub trait Store {
     async fn range(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<Range, Failure>;
     /// Counts the series that have enough samples for the selector's [`Leaf::rate_function`].
     async fn series_with_rate(&self, scope: &Self::Scope) -> Result<u64, Failure>;
-    /// Measures the shortest scrape interval of the series. Returns `None` if all of them have just begun.
-    async fn scrape_interval(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure>;
+    /// Probes the current series that have too few samples for that function.
+    async fn without_rate(&self, scope: &Self::Scope) -> Result<WithoutRate, Failure>;
     /// Counts the series that were interrupted when that range began, because their scrape target was down or their
     /// sender pushed nothing.
     async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure>;
@@ -176,7 +175,7 @@ pub async fn before_change<S: Store>(
             return checked;
         }
     };
-    let is_total = context.per_pod.is_none() && !plan.is_mean && !plan.is_quantile;
+    let is_total = ranges::is_total(plan, context);
     // These run concurrently, so that the check of the ranges does not delay a scale-up.
     let (too_few, mut checked) = join(
         Box::pin(ranges::find_too_few_samples(store, &selectors, is_total, context)),

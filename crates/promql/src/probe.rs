@@ -227,9 +227,12 @@ impl Probe<'_> {
         let rows = Rows::new(response)?;
         let counts = rows.by_samples("in_range")?;
         let in_range = counts.values().fold(0, |sum: u64, series| sum.saturating_add(*series));
+        let max_samples = counts.keys().copied().max().unwrap_or_default();
+        let sparse = counts.range(..=max_samples.saturating_mul(2) / 3);
         Ok(Range {
             series: in_range.max(rows.count("in_look_back")?),
-            max_samples: counts.keys().copied().max().unwrap_or_default(),
+            max_samples,
+            sparse_series: sparse.fold(0, |sum, (_, series)| sum.saturating_add(*series)),
             min_samples: counts.keys().copied().min().unwrap_or_default(),
             max_samples_before: rows.count("just_before")?.max(rows.count("well_before")?),
             max_samples_5m: rows.count("max_samples_5m")?,
@@ -242,12 +245,18 @@ impl Probe<'_> {
         Some(row("with_rate", &self.by("count", &[], &self.leaf.with_rate()?)))
     }
 
-    /// Returns the probe of the shortest scrape interval of the current series.
-    pub(crate) fn interval_text(&self) -> Option<String> {
+    /// Returns the probe of the current series that have too few samples.
+    pub(crate) fn without_rate_text(&self) -> Option<String> {
         let leaf = self.leaf;
-        let intervals = scrape_intervals(&leaf.name(), leaf.range?, leaf.offset);
-        let current = format!("{intervals} and ({})", leaf.instant(NOW));
-        Some(row("interval", &self.by("min", &[], &current)))
+        let range = leaf.range?;
+        let lacking = format!("(({}) unless ({}))", leaf.instant(NOW), leaf.alone().with_rate()?);
+        let intervals = scrape_intervals(&leaf.name(), range, leaf.offset);
+        let recent = leaf.alone().function_over_range("count_over_time", range / 2, NOW);
+        let rows = [
+            row("interval", &self.by("min", &[], &format!("{intervals} and {lacking}"))),
+            row("recent", &self.by("count", &[], &format!("{recent} and {lacking}"))),
+        ];
+        Some(rows.join(" or "))
     }
 
     /// Returns a probe that checks whether any scrape target that supplied the series stayed up for the whole lookback.

@@ -28,10 +28,16 @@ async fn start() -> (Server, Prometheus) {
                 .with_history_ahead(series(&format!("{job}_count")), span, step, count)
                 .with_history_until(series(&format!("{job}_late")), (span.0, minutes(2)), step, count)
                 .with_history_until(series(&format!("{job}_ended")), (span.0, minutes(20)), step, count)
+                .with_history_ahead(series("mixed"), span, step, count)
                 .with_history_ahead(series("up"), span, step, |_| 1.0);
         }
     }
     let options = options.with_history(r#"begun{job="slow",instance="0"}"#, Duration::ZERO, minutes(1), count);
+    // One of two series, which are scraped every two minutes, has missed its last but one scrape.
+    let options = options
+        .with_history(r#"missed{instance="0"}"#, minutes(60), minutes(2), count)
+        .with_history_until(r#"missed{instance="1"}"#, (minutes(60), minutes(4)), minutes(2), count)
+        .with_history(r#"missed{instance="1"}"#, Duration::ZERO, minutes(2), |_| 3600.0);
     let server = Server::start(options).await.unwrap();
     let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
     (server, client)
@@ -54,6 +60,14 @@ async fn r41_range_is_blamed_only_if_it_is_too_short_for_its_function() {
         ("sum(rate(fast[1m]) or rate(slow[1m]))", "Partial ShortRange"),
         // One or two of the three series have a rate.
         ("sum(rate(slow[90s]))", "Partial ShortRange"),
+        (r#"sum(rate(slow[90s])) / count(up{job="slow"})"#, "Partial ShortRange"),
+        ("sum(rate(mixed[1m]))", "Partial ShortRange"),
+        ("sum(rate(mixed[2m]))", "Fresh"),
+        ("sum(rate(missed[4m]))", "Partial TooFewSamples"),
+        (
+            r#"sum(rate(missed{instance="1"}[4m])) or vector(0)"#,
+            "Partial TooFewSamples",
+        ),
         ("avg(rate(slow[90s]))", "Fresh"),
         ("sum(rate(slow[2m]))", "Fresh"),
         ("sum(max_over_time(slow[1m]))", "Fresh"),
@@ -123,6 +137,7 @@ async fn r42_advised_range_is_four_scrapes_of_the_slowest_selector() {
         ("sum(rate(fast[5m]))", Some(1)),
         ("sum(rate(fast[2m]))", None),
         ("sum(rate(slow[5m]))", None),
+        ("sum(rate(mixed[5m]))", None),
         ("sum(rate(fast[10m])) + sum(rate(slow[10m]))", Some(4)),
         ("sum(rate(fast[1m])) / sum(rate(fast[10m]))", None),
         ("sum(rate(fast_late[10m]))", None),

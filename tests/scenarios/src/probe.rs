@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading};
-use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use autoscaler_promql::checks::{self, HISTORY, Store};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
@@ -204,6 +204,7 @@ impl<'a> Store for Probes<'a> {
         if let Some(range) = leaf.range {
             found.series = found.series.max(count(samples(range, NOW)));
             (found.max_samples, found.min_samples) = (most(range, NOW), samples(range, NOW).min().unwrap_or_default());
+            found.sparse_series = count(samples(range, NOW).filter(|samples| samples * 3 <= found.max_samples * 2));
             if is_fill_looked_at(range) {
                 found.max_samples_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
             }
@@ -216,15 +217,18 @@ impl<'a> Store for Probes<'a> {
         Ok(count(scope.iter().filter(|it| it.range(self.at, range).len() >= 2)))
     }
 
-    async fn scrape_interval(&self, scope: &Self::Scope) -> Result<Option<SignedDuration>, Failure> {
-        let interval = |series: &Series, period| {
-            let samples = i32::try_from(series.range(self.at, period).len()).ok()?;
-            let elapsed = series.instant(self.at)?.at - series.instant(self.at - period)?.at;
-            (samples >= 2).then(|| elapsed / samples)
-        };
-        let periods = checks::interval_periods(self.leaf().range.unwrap_or_default());
-        let first = |series: &&Series| periods.iter().find_map(|period| interval(series, *period));
-        Ok(scope.iter().filter_map(first).min())
+    async fn without_rate(&self, scope: &Self::Scope) -> Result<WithoutRate, Failure> {
+        let range = self.leaf().range.unwrap_or_default();
+        let current = scope.iter().filter(|series| series.instant(self.at).is_some());
+        let mut recent = 0;
+        let mut gaps = Vec::new();
+        for series in current.filter(|series| series.range(self.at, range).len() < 2) {
+            recent += u64::from(series.has_sample(self.at, range / 2));
+            let samples = series.range(self.at, LOOKBACK_DELTA * 2);
+            gaps.extend(samples.windows(2).map(|pair| pair[1].0 - pair[0].0));
+        }
+        let interval = gaps.into_iter().min();
+        Ok(WithoutRate { recent, interval })
     }
 
     async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure> {

@@ -170,7 +170,7 @@ pub fn cause(cause: &Cause) -> String {
              counts each job of these workers once"
         ),
         Cause::TooFewSamples { selector } => format!(
-            "no series of {} has two samples yet since it began or resumed",
+            "series of {} have only one sample since they began or missed a scrape; this ends with their next sample",
             short(selector)
         ),
         Cause::ShortRange {

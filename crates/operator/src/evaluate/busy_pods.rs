@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use autoscaler_api::Mode;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
-use autoscaler_core::{Quantity, Reading, Replicas, explain};
+use autoscaler_core::{Cause, Quantity, Reading, Replicas, explain};
 use autoscaler_promql::QueryResult;
 
 use super::decide::Decided;
@@ -112,6 +112,9 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
     // Use less than half of the interval, so that a hanging query does not delay the next evaluation.
     let timeout = QueryDeadline::begin(context, (seen.spec.interval / 2).max(Duration::from_secs(1)));
     let measured = read(seen, &spec.query, timeout, |_| true).await;
+    if let [cause @ Cause::ShortRange { .. }] = measured.checked.causes.as_slice() {
+        return unusable(format!("the query of busyPods is unusable: {}", explain::cause(cause)));
+    }
     let QueryResult { reading, amounts } = measured.checked.into_result();
     if measured.is_infinite {
         return unusable("the query of busyPods returns +Inf for a pod".to_owned());

@@ -82,6 +82,8 @@ pub struct Range {
     pub max_samples: u64,
     /// The fewest samples that one series has in the range.
     pub min_samples: u64,
+    /// The number of series with at most two thirds of `max_samples`.
+    pub sparse_series: u64,
     /// The most samples that one series had in an earlier range.
     pub max_samples_before: u64,
     /// The most samples that one series has in the last five minutes.
@@ -95,6 +97,15 @@ impl Range {
     pub(super) fn is_uneven(&self) -> bool {
         self.min_samples.saturating_add(1) < self.max_samples.max(self.max_samples_before)
     }
+}
+
+/// The current series of a selector that have too few samples for a rate.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct WithoutRate {
+    /// The number of them with a sample in the newer half of the range. The others may have ended.
+    pub recent: u64,
+    /// Their shortest scrape interval, unless all of them have just begun.
+    pub interval: Option<SignedDuration>,
 }
 
 /// The scrape state of the target's pods, according to their `up` series.

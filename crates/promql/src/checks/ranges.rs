@@ -1,24 +1,22 @@
 //! Compares a query's ranges with the scrape interval. A short range gives no rate whatever the load (R41), and a long
 //! one delays scale-ups (R42).
 
-use std::collections::BTreeSet;
-
 use autoscaler_core::{Cause, Failure, RangeAdvice, Reading};
 use futures::future::try_join_all;
 use jiff::SignedDuration;
 
+use super::facts::WithoutRate;
 use super::selected::Selected;
 use super::{ProbeContext, Store};
-use crate::plan::{LOOKBACK_DELTA, Leaf, QueryPlan};
+use crate::plan::{Leaf, QueryPlan};
 
-/// Returns the periods over which a scrape interval is measured. The shortest one with two samples counts, so that the
-/// result soon follows a changed interval.
-pub fn interval_periods(range: SignedDuration) -> BTreeSet<SignedDuration> {
-    let periods = [range * 2, range * 5, LOOKBACK_DELTA];
-    periods.map(|period| period.min(LOOKBACK_DELTA * 2)).into()
+/// Returns whether the result is too low if only some series have a rate. A mean or a quantile of rates is not.
+pub(super) fn is_total(plan: &QueryPlan, context: &ProbeContext) -> bool {
+    let has_only_rates = plan.leaves.iter().all(|leaf| leaf.rate_function.is_some());
+    context.per_pod.is_none() && !(plan.is_quantile || plan.is_mean && has_only_rates)
 }
 
-/// Probes the selectors that need two samples, and reports one for which no series has them.
+/// Probes the selectors that need two samples, and reports one whose series lack them.
 pub(crate) async fn check_rates<S: Store>(
     store: &S,
     plan: &QueryPlan,
@@ -28,11 +26,11 @@ pub(crate) async fn check_rates<S: Store>(
     let reading = Reading::NotANumber { source_proven: false };
     let rates = plan.leaves.iter().filter(|leaf| leaf.rate_function.is_some());
     let selectors = try_join_all(rates.map(|leaf| Selected::probe_current(store, leaf, &reading))).await?;
-    find_too_few_samples(store, &selectors, false, context).await
+    find_too_few_samples(store, &selectors, is_total(plan, context), context).await
 }
 
 /// Reports a selector that has series, but none with the two samples that its function needs. If the result `is_total`,
-/// also reports a range that is so short that it leaves out some of the series.
+/// also reports one in which more than a tenth of the series lack them.
 pub(super) async fn find_too_few_samples<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -47,32 +45,49 @@ pub(super) async fn find_too_few_samples<S: Store>(
         let (Some(range), Some(age), Ok(counts)) = (leaf.range, selected.age(), &selected.range) else {
             continue;
         };
-        if leaf.rate_function.is_none() || counts.min_samples >= 2 || counts.max_samples > 2 {
+        if leaf.rate_function.is_none() || counts.min_samples >= 2 {
+            continue;
+        }
+        // Beside series with many samples, those with one are usually new. Unless they are too many for that, skip the
+        // further probes.
+        let is_narrow = counts.max_samples <= 2;
+        if !is_narrow && !has_slower_series(selected) {
             continue;
         }
         let with_rate = store.series_with_rate(scope).await?;
-        if with_rate >= current.series || with_rate > 0 && !is_total {
+        let is_many = |series: u64| series.saturating_mul(10) > current.series;
+        if !is_many(current.series.saturating_sub(with_rate)) || with_rate > 0 && !is_total {
             continue;
         }
-        let interval = store.scrape_interval(scope).await?;
+        let WithoutRate { recent, interval } = store.without_rate(scope).await?;
         if let Some(cause) = interval.and_then(|interval| short_range(leaf, interval, context.interval)) {
             return Ok(Some(cause));
         }
         // The counts are those at the newest sample. If two are there, the correction for a delay finds the rate.
-        if with_rate == 0 && counts.max_samples < 2 {
-            let selector = leaf.name();
-            other_cause = Some(if age > interval.unwrap_or(range) * 11 / 10 {
-                Cause::LateSamples {
-                    selector,
-                    age,
-                    result: None,
-                }
-            } else {
-                Cause::TooFewSamples { selector }
+        let has_no_rate = with_rate == 0 && counts.max_samples < 2;
+        // In a range of two scrapes, a series has no rate for one more interval after a failed scrape, although `up` is 1.
+        let has_resumed = is_narrow && interval.is_some() && is_many(recent);
+        let selector = leaf.name();
+        if has_no_rate && age > interval.unwrap_or(range) * 11 / 10 {
+            other_cause = Some(Cause::LateSamples {
+                selector,
+                age,
+                result: None,
             });
+        } else if has_no_rate || has_resumed {
+            other_cause = Some(Cause::TooFewSamples { selector });
         }
     }
     Ok(other_cause)
+}
+
+/// Returns whether more series have few samples than have begun or ended in the range, as when a second job is scraped
+/// less often.
+fn has_slower_series<Scope>(selected: &Selected<'_, Scope>) -> bool {
+    let Ok(range) = &selected.range else { return false };
+    let begun = range.series.saturating_sub(range.series_before);
+    let ended = range.series.saturating_sub(selected.current.series);
+    range.sparse_series > begun.saturating_add(ended)
 }
 
 /// Reports a range that is shorter than two scrape intervals, with a margin for the jitter of scrapes.
@@ -100,8 +115,10 @@ pub(super) fn find_long_range<Scope>(
         .leaves
         .iter()
         .any(|leaf| leaf.rate_function.is_some_and(|name| name != "rate"));
-    let is_late = selectors.iter().any(|selected| selected.lateness().is_some());
-    if !context.reports_long_range || plan.latency_range.is_some() || has_other_function || is_late {
+    let is_irregular = selectors
+        .iter()
+        .any(|it| it.lateness().is_some() || has_slower_series(it));
+    if !context.reports_long_range || plan.latency_range.is_some() || has_other_function || is_irregular {
         return None;
     }
     let rates = selectors

@@ -8,7 +8,11 @@ use promql_parser::parser::{
 
 pub(super) fn is_mean(expression: &Expr) -> bool {
     match expression {
-        Expr::Aggregate(AggregateExpr { op, .. }) => ["avg", "quantile"].contains(&op.to_string().as_str()),
+        Expr::Aggregate(AggregateExpr { op, expr, .. }) => match op.to_string().as_str() {
+            "avg" | "quantile" => true,
+            "max" | "min" => is_mean(expr),
+            _ => false,
+        },
         Expr::Unary(UnaryExpr { expr })
         | Expr::Paren(ParenExpr { expr })
         | Expr::Subquery(SubqueryExpr { expr, .. }) => is_mean(expr),
@@ -93,6 +97,7 @@ mod tests {
             ("sum(load) / (sum(capacity) / count(capacity))", false),
             ("sum(a / b) or vector(0)", false),
             ("sum(rate(requests[1m])) / 60", false),
+            ("max(avg by (zone) (load))", true),
             ("max(queue_length)", false),
             ("avg(load) * count(up)", false),
         ] {

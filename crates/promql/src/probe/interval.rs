@@ -1,19 +1,32 @@
 //! Writes the PromQL that measures scrape intervals (R41).
 
+use std::collections::BTreeSet;
+
 use jiff::SignedDuration;
 
-use crate::checks::interval_periods;
 use crate::plan::offset_text;
 
-/// Returns PromQL for the mean seconds between the samples of each series. A series that has just begun has no result.
+/// Two of the longest scrape intervals at which an instant selector always finds a series.
+const LONGEST_PERIOD: SignedDuration = SignedDuration::from_mins(10);
+
+/// Returns PromQL for the fewest seconds between two samples of each series, which a failed scrape does not change. A
+/// series with one sample has no result. An interval below a quarter of `range` reads as about that quarter.
+///
+/// The shortest period with two samples counts, so that the result soon follows a longer scrape interval.
 pub(crate) fn scrape_intervals(selector: &str, range: SignedDuration, offset: SignedDuration) -> String {
-    let end = offset_text(offset);
+    let step = (range / 4).clamp(SignedDuration::from_millis(1), SignedDuration::from_mins(1));
+    let at = offset_text(offset);
+    let gap = format!(
+        "timestamp({selector}{at}) - timestamp({selector}{})",
+        offset_text(offset + step)
+    );
+    let step = step.as_millis();
+    let periods = [2, 8, 120].map(|ranges| (range * ranges).min(LONGEST_PERIOD).as_millis());
     let mut intervals = Vec::new();
-    for period in interval_periods(range) {
-        let start = offset_text(offset + period);
-        let elapsed = format!("timestamp({selector}{end}) - timestamp({selector}{start})");
-        let samples = format!("count_over_time({selector}[{}ms]{end})", period.as_millis());
-        intervals.push(format!("({elapsed}) / ({samples} >= 2)"));
+    for period in BTreeSet::from(periods) {
+        intervals.push(format!(
+            "min_over_time(({gap} > 0)[{period}ms:{step}ms]) and count_over_time({selector}[{period}ms]{at}) >= 2"
+        ));
     }
     format!("({})", intervals.join(" or "))
 }

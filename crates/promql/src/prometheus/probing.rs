@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
 use super::Prometheus;
-use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use crate::checks::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
@@ -224,8 +224,13 @@ impl Store for Probes<'_> {
         Rows::new(&*self.fetch(scope, |probe| probe.with_rate_text()).await?)?.count("with_rate")
     }
 
-    async fn scrape_interval(&self, scope: &Scope) -> Result<Option<SignedDuration>, Failure> {
-        Rows::new(&*self.fetch(scope, |probe| probe.interval_text()).await?)?.age("interval")
+    async fn without_rate(&self, scope: &Scope) -> Result<WithoutRate, Failure> {
+        let response = self.fetch(scope, |probe| probe.without_rate_text()).await?;
+        let rows = Rows::new(&response)?;
+        Ok(WithoutRate {
+            recent: rows.count("recent")?,
+            interval: rows.age("interval")?,
+        })
     }
 
     async fn resumed(&self, scope: &Scope, delay: SignedDuration) -> Result<u64, Failure> {
