@@ -69,6 +69,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         linter.cluster = Some(cluster);
     }
     let findings = linter.findings(&filter).await?;
+    out.notes.append(&mut linter.notes);
     out.warnings.append(&mut linter.warnings);
     if filter.autoscalers(&manifests)?.is_empty() {
         ensure!(
@@ -117,6 +118,7 @@ struct Linter<'a> {
     silenced: usize,
     /// Messages that are not findings, such as what could not be checked.
     warnings: Vec<String>,
+    notes: Vec<String>,
 }
 
 impl<'a> Linter<'a> {
@@ -132,6 +134,7 @@ impl<'a> Linter<'a> {
             checked: 0,
             silenced: 0,
             warnings: Vec::new(),
+            notes: Vec::new(),
         }
     }
 
@@ -239,6 +242,8 @@ impl<'a> Linter<'a> {
             let about = format!("{} {}, metric {}", autoscaler.kind, autoscaler.name, metric.name());
             self.warnings
                 .extend(found.notes.iter().map(|note| format!("{about}: {note}")));
+            self.notes
+                .extend(found.advice.map(|advice| format!("{about}: {advice}")));
         }
         let mut of_text = query::mistakes(metric, &facts, self.scrape_interval);
         of_text.retain(|mistake| mistakes.iter().all(|it| it.rule != mistake.rule));

@@ -123,6 +123,8 @@ fn formatted(output: Option<Output>, value: &impl Serialize, plain: impl FnOnce(
 #[derive(Debug, Default)]
 struct CommandOutput {
     output: String,
+    /// Advice for standard error.
+    notes: Vec<String>,
     /// Warnings for standard error. They do not affect the exit code.
     warnings: Vec<String>,
     /// Errors for standard error. Any error makes the exit code 1.
@@ -138,7 +140,7 @@ async fn main() -> ExitCode {
         out.errors.push(format!("{error:#}"));
     }
     let written = io::stdout().write_all(out.output.as_bytes());
-    for (prefix, lines) in [("warning", &out.warnings), ("error", &out.errors)] {
+    for (prefix, lines) in [("note", &out.notes), ("warning", &out.warnings), ("error", &out.errors)] {
         for line in lines {
             drop(writeln!(io::stderr(), "{prefix}: {}", text::one_line(line)));
         }

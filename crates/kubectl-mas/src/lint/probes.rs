@@ -13,8 +13,10 @@ use crate::metric::Metric;
 pub(super) struct Found {
     /// Problems that block scaling until the user acts.
     pub(super) mistakes: Vec<Mistake>,
-    /// Advice, and problems that the operator compensates for or that resolve on their own.
+    /// Problems that the operator compensates for, or that resolve on their own.
     pub(super) notes: Vec<String>,
+    /// The advice to shorten a range (R42).
+    pub(super) advice: Option<String>,
 }
 
 pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Metric) -> Found {
@@ -49,6 +51,7 @@ pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Met
                 "the samples of {selector} arrive late: the newest is {} old. The operator allows for a delay of up to {limit}, and reacts that much later",
                 explain::span(*age)
             )),
+            Cause::LongRange(_) => found.advice = Some(explain::cause(&cause)),
             _ => found.notes.push(explain::cause(&cause)),
         }
     }
