@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
 use crate::cluster::Cluster;
 use crate::documents::{self, Document};
-use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
+use crate::manifest::{self, HPA, Manifest, SCALED_OBJECT};
 use crate::selection::{Filter, Selection};
 use crate::{CommandOutput, waiting_jobs};
 
@@ -31,10 +31,15 @@ pub(crate) struct Arguments {
     /// both objects
     #[arg(long)]
     keep_keda: bool,
+    /// The output format. It is always YAML, because the notes are comments
+    #[arg(short, long, value_parser = ["yaml"])]
+    output: Option<String>,
 }
 
 pub(crate) async fn run(
-    Arguments { selection, keep_keda }: Arguments,
+    Arguments {
+        selection, keep_keda, ..
+    }: Arguments,
     cluster: &Cluster,
     out: &mut CommandOutput,
 ) -> Result<()> {
@@ -49,6 +54,10 @@ pub(crate) async fn run(
     if selection.has_files() {
         converter.namespace = cluster.given_namespace();
         let texts = selection.texts(&mut out.warnings)?;
+        let manifests = texts
+            .iter()
+            .flat_map(|(file, text)| manifest::parse(file, text, "", &mut Vec::new()));
+        converter.filter.resolve_kind(manifests);
         for (file, text) in &texts {
             if texts.len() > 1 {
                 converter.file = format!("{file}, ");
@@ -59,6 +68,7 @@ pub(crate) async fn run(
         let manifests = cluster
             .manifests(selection.all_namespaces, &[HPA, SCALED_OBJECT], &mut out.warnings)
             .await?;
+        converter.filter.resolve_kind(&manifests);
         let hpas: HashMap<_, _> = manifests
             .iter()
             .filter_map(|it| Some((it.scaled_object()?, &it.object)))
@@ -245,7 +255,10 @@ impl Converter<'_> {
             .errors
             .extend(missing.map(|name| format!("there is no {HPA} or {SCALED_OBJECT} {name}")));
         if self.seen.is_empty() && self.out.errors.is_empty() {
-            self.out.errors.push(format!("found no {HPA} and no {SCALED_OBJECT}"));
+            self.out.errors.push(match self.filter.kind {
+                Some(kind) => format!("found no {kind} to convert"),
+                None => format!("found no {HPA} and no {SCALED_OBJECT}"),
+            });
         }
         self.out
     }

@@ -58,8 +58,9 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let selection = &arguments.selection;
     let server = arguments.prometheus.open(cluster).await?;
-    let filter = selection.filter()?;
+    let mut filter = selection.filter()?;
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
+    filter.resolve_kind(&manifests);
     let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
     if !selection.is_unrendered() {
         linter.bases = Bases::without_patches(&manifests);
@@ -75,7 +76,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         ensure!(
             !selection.has_files() || !out.errors.is_empty() || filter.labels.is_some(),
             "no object has the kind {}",
-            AUTOSCALERS.join(" or ")
+            filter.kind.map_or_else(|| AUTOSCALERS.join(" or "), str::to_owned)
         );
         out.warnings.push("there is no autoscaler to check".to_owned());
     } else if server.is_none() {

@@ -139,7 +139,7 @@ struct Assumptions {
 
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let (selection, mut broken) = (&arguments.selection, Vec::new());
-    let (filter, period) = (
+    let (mut filter, period) = (
         selection.filter()?,
         period(arguments.since, arguments.until, Timestamp::now())?,
     );
@@ -153,13 +153,18 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     }
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut broken).await?;
     out.warnings.append(&mut broken);
+    filter.resolve_kind(&manifests);
     let selected = filter.autoscalers(&manifests)?;
     let hint = if selection.has_files() || selection.all_namespaces {
         ""
     } else {
         " in this namespace; -A reads all namespaces"
     };
-    ensure!(!selected.is_empty(), "found no autoscaler{hint}");
+    ensure!(
+        !selected.is_empty(),
+        "found no {}{hint}",
+        filter.kind.unwrap_or("autoscaler")
+    );
     let server = arguments.prometheus.open_or_discover(cluster).await?;
     if server.is_discovered {
         progress::say(&format!(

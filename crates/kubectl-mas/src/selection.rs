@@ -1,5 +1,6 @@
 //! The arguments that select autoscalers, as in kubectl: names, files, directories, namespaces and labels.
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,8 @@ const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJ
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Selection {
-    /// Autoscalers, such as web, mas/web, so/web or "hpa web". After -f, also further files [default: all autoscalers]
+    /// Autoscalers, such as web, mas/web, so/web or "hpa web", or a kind, such as hpa. After -f, also further files
+    /// [default: all autoscalers]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
     /// A file or directory of manifests, or - for standard input. Without this flag, reads from the cluster
@@ -51,6 +53,7 @@ pub(crate) struct Name {
 #[derive(Debug, Default)]
 pub(crate) struct Filter {
     pub(crate) names: Vec<Name>,
+    pub(crate) kind: Option<&'static str>,
     pub(crate) labels: Option<Selector>,
 }
 
@@ -68,6 +71,7 @@ impl Selection {
         let words: Vec<_> = self.words.iter().filter(|word| !self.is_path(word)).cloned().collect();
         Ok(Filter {
             names: Name::parse_all(&words)?,
+            kind: None,
             labels: self.selector.clone(),
         })
     }
@@ -176,11 +180,26 @@ fn has_manifest_extension(file: &Path) -> bool {
 }
 
 impl Filter {
+    /// Reads a single word such as `hpa` as a kind, unless one of `manifests` is an autoscaler with that name.
+    pub(crate) fn resolve_kind(&mut self, manifests: impl IntoIterator<Item = impl Borrow<Manifest>>) {
+        let [word @ Name { kind: None, .. }] = &self.names[..] else {
+            return;
+        };
+        let has_name = |manifest: &Manifest| manifest.is_autoscaler() && word.fits(&manifest.object);
+        if let Some(kind) = kind(&word.name)
+            && !manifests.into_iter().any(|it| has_name(it.borrow()))
+        {
+            self.kind = Some(kind);
+            self.names.clear();
+        }
+    }
+
     pub(crate) fn selects(&self, object: &Value) -> bool {
         let has_labels = |selector: &Selector| {
             selector.matches(&serde_json::from_value(object["metadata"]["labels"].clone()).unwrap_or_default())
         };
         (self.names.is_empty() || self.names.iter().any(|name| name.fits(object)))
+            && self.kind.is_none_or(|kind| object["kind"] == kind)
             && self.labels.as_ref().is_none_or(has_labels)
     }
 

@@ -26,6 +26,11 @@ async fn names_labels_impersonation_and_output_formats_work_as_in_kubectl() {
         ("convert -l team!=shop", 0, "name: mail", "web"),
         ("lint hpa/web mas/worker", 0, "checked: 2,", "error"),
         ("lint hpa web mail", 0, "checked: 2,", "error"),
+        ("lint hpa", 0, "checked: 2,", "error"),
+        ("lint hpa -l team=shop", 0, "checked: 1,", "error"),
+        ("lint metricautoscalers", 0, "checked: 1,", "error"),
+        ("convert hpa -o yaml", 0, "name: mail", "error"),
+        ("replay so", 1, "no ScaledObject", "Prometheus"),
         ("why mas worker", 0, "NotEvaluated", "error"),
         ("replay --html absent/report.html", 1, "does not exist", "Prometheus"),
         ("lint -l team=shop -o yaml --ignore UnreachableTarget", 0, "[]", "error"),
@@ -204,4 +209,15 @@ async fn export_of_10_000_hpas_is_linted_and_converted() {
         (output.matches("kind: MetricAutoscaler").count(), errors.lines().count()),
         (10_000, 1)
     );
+}
+
+#[tokio::test]
+async fn single_word_selects_a_kind_unless_an_autoscaler_has_that_name() {
+    for (name, count) in [("mail", 2), ("hpa", 1)] {
+        let input = json!({"kind": "List", "items": [hpa("web"), hpa(name)]}).to_string();
+        let (_, output, _) = mas(&["lint", "hpa", "-n", "shop", "-f", "-"], input.as_bytes()).await;
+        assert_contains(&output, &format!("checked: {count},"));
+        let (_, output, errors) = mas(&["convert", "hpa", "-o", "yaml", "-f", "-"], input.as_bytes()).await;
+        assert_eq!(autoscalers(&output).len(), count, "{errors}");
+    }
 }

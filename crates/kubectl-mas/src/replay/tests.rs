@@ -22,7 +22,11 @@ use crate::setting::Setting;
 
 pub(super) fn choose(manifests: &[Manifest], name: Option<&str>, settings: &[Setting]) -> anyhow::Result<Choice> {
     let names = name.iter().map(|name| name.parse().unwrap()).collect();
-    let selected = Filter { names, labels: None }.autoscalers(manifests)?;
+    let selected = Filter {
+        names,
+        ..Filter::default()
+    }
+    .autoscalers(manifests)?;
     Workloads::new(manifests).choose(only(&selected).unwrap(), settings)
 }
 
