@@ -100,6 +100,16 @@ impl Autoscaler {
             && (self.kind != SCALED_OBJECT || written.any(|text| query.text().contains(text.trim())))
     }
 
+    /// Returns whether a CPU metric has a lower target value than in `other`.
+    pub(crate) fn has_lower_cpu_target(&self, other: &Self) -> bool {
+        self.metrics.iter().zip(&other.metrics).any(|(own, other)| {
+            let targets = own.policy.target.zip(other.policy.target);
+            own.is_cpu()
+                && other.is_cpu()
+                && targets.is_some_and(|(own, other)| own.kind() == other.kind() && own.amount() < other.amount())
+        })
+    }
+
     /// Returns the time of the operator's last replica change, if the history in the status has one.
     pub(crate) fn last_change(&self) -> Option<Timestamp> {
         let history = History::decode(self.object["status"]["history"].as_str()?).ok()?;

@@ -73,6 +73,15 @@ impl Metric {
         }
     }
 
+    /// Returns whether the metric is the CPU usage, from the metrics API or from cAdvisor's series.
+    pub(crate) fn is_cpu(&self) -> bool {
+        matches!(self.resource(), Some(("cpu", _)))
+            || self
+                .series_names()
+                .iter()
+                .any(|name| name.contains("container_cpu_usage_seconds"))
+    }
+
     pub(crate) fn is_memory(&self) -> bool {
         self.resource().is_some_and(|(name, _)| name == "memory")
     }

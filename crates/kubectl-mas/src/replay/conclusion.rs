@@ -10,6 +10,9 @@ use super::trial::Suggestion;
 use crate::setting::Setting;
 use crate::text::{counted, duration, figure};
 
+const IDLE_CPU: &str =
+    "each further pod adds its idle CPU, which the replay leaves out, so the cost can be much higher";
+
 /// Summarizes the outcome: the effect of `--set`, the diagnosis with its change, and any doubt about the replay.
 pub(super) fn conclusion(outcome: &Outcome) -> String {
     let present = &outcome.present.score;
@@ -19,7 +22,10 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
             .no_saving
             .as_ref()
             .map(|why| format!(", but that is no prediction, because {why}"));
-        let effect = against(&changed.score, present);
+        let mut effect = against(&changed.score, present, outcome.lowers_cpu_target);
+        if outcome.lowers_cpu_target {
+            effect = format!("{effect}; {IDLE_CPU}");
+        }
         sentences.push(format!(
             "{} {effect}{}.",
             changed_settings(outcome),
@@ -81,7 +87,11 @@ fn action(outcome: &Outcome) -> Option<String> {
 /// Completes a sentence about a suggestion: its cost, its overload, and the conditions under which they hold.
 pub(super) fn effect(suggestion: &Suggestion, outcome: &Outcome) -> String {
     let whole = &outcome.present.score;
-    let mut parts = vec![against(&suggestion.score, &suggestion.baseline)];
+    let mut parts = vec![against(
+        &suggestion.score,
+        &suggestion.baseline,
+        suggestion.lowers_cpu_target,
+    )];
     if suggestion.score.minutes < whole.minutes {
         parts.push(format!(" in the last {}", duration(suggestion.score.minutes)));
     }
@@ -102,6 +112,9 @@ pub(super) fn cautions(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String
         cautions.push(format!(
             "this rests on only {data} of data, and other days may need more pods"
         ));
+    }
+    if suggestion.lowers_cpu_target {
+        cautions.push(IDLE_CPU.to_owned());
     }
     if let Some(why) = suggestion.budget_doubt {
         cautions.push(format!("{why}, so check that the new minimum allows an eviction"));
@@ -133,12 +146,17 @@ pub(super) fn changed_settings(outcome: &Outcome) -> String {
     }
 }
 
-fn against(score: &Score, present: &Score) -> String {
+fn against(score: &Score, present: &Score, may_cost_more: bool) -> String {
+    let [at_least, at_most] = if may_cost_more {
+        ["at least ", "at most "]
+    } else {
+        [""; 2]
+    };
     let cost = match score.saving(present) {
         _ if present.pod_hours == 0.0 => format!("{} pod-hours instead of none", figure(score.pod_hours)),
-        0.0 => "the same pod-hours".to_owned(),
-        saving if saving > 0.0 => format!("{}% fewer pod-hours", figure(saving)),
-        saving => format!("{}% more pod-hours", figure(-saving)),
+        0.0 => format!("{at_least}the same pod-hours"),
+        saving if saving > 0.0 => format!("{at_most}{}% fewer pod-hours", figure(saving)),
+        saving => format!("{at_least}{}% more pod-hours", figure(-saving)),
     };
     let more = if score.flaps != present.flaps {
         format!(

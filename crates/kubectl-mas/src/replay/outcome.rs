@@ -51,6 +51,9 @@ pub(super) struct Outcome {
     pub(super) present: Run,
     pub(super) settings: Vec<Setting>,
     pub(super) changed: Option<Run>,
+    /// Whether the changed settings have a lower CPU target than the present ones.
+    #[serde(skip)]
+    pub(super) lowers_cpu_target: bool,
     pub(super) search: Option<Search>,
     pub(super) missing: Vec<String>,
     pub(super) cannot_know: Vec<String>,
@@ -164,6 +167,7 @@ impl Outcome {
                 .map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &recorded_needs)),
             settings: choice.settings.clone(),
             changed,
+            lowers_cpu_target: choice.base().has_lower_cpu_target(&choice.present),
             search,
             present,
             missing,

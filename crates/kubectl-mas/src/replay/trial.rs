@@ -27,6 +27,10 @@ const TIME_ZONE_COMMENT: &str = "  # The forecast needs the time zone of your us
 
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is the independent cause of one caution"
+)]
 pub(super) struct Suggestion {
     pub(super) settings: Vec<Setting>,
     /// The settings as "old → new".
@@ -43,6 +47,8 @@ pub(super) struct Suggestion {
     pub(super) patches_original: bool,
     #[serde(skip)]
     pub(super) raises_target: bool,
+    #[serde(skip)]
+    pub(super) lowers_cpu_target: bool,
     /// The reason why a budget may prevent every eviction at the lower minimum of these settings.
     #[serde(skip)]
     pub(super) budget_doubt: Option<&'static str>,
@@ -249,6 +255,7 @@ impl<'a> Data<'a> {
             yaml: edit.yaml,
             patches_original: edit.patches_original,
             raises_target: metrics.any(|(new, old)| amount(new) > amount(old)),
+            lowers_cpu_target: tried.has_lower_cpu_target(&self.choice.present),
             needs_time_zone,
             budget_doubt: if lowers_minimum {
                 self.choice.budgets.doubt

@@ -183,3 +183,24 @@ fn morning_rise_gets_a_forecast_and_if_that_flaps_a_longer_window(
         "{text}"
     );
 }
+
+#[rstest]
+#[case::suggested(true, &[])]
+#[case::lowered(true, &["metrics[0].resource.target.averageValue=5"])]
+#[case::requests(false, &[])]
+fn cost_of_a_lower_cpu_target_is_a_lower_bound(#[case] is_cpu: bool, #[case] settings: &[&str]) {
+    let mut more = json!({"maxReplicas": 50});
+    if is_cpu {
+        more["metrics"] = json!([{"resource": {"name": "cpu", "target": {"averageValue": 10}}}]);
+    }
+    let mut case = Case::new(&more, settings, &[(31, 100), (22, 140)].repeat(8));
+    case.load.sharing = if is_cpu { Sharing::PerPod } else { Sharing::Total };
+    case.timeline.ready_after = SignedDuration::from_mins(4);
+    let text = conclusion(&case.outcome(false));
+    assert!(text.contains("more pod-hours"), "{text}");
+    assert_eq!(
+        [text.contains("cost at least"), text.contains("idle CPU")],
+        [is_cpu; 2],
+        "{text}"
+    );
+}
