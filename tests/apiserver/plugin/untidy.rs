@@ -169,6 +169,10 @@ async fn only_real_limits_among_untidy_autoscalers_get_a_patch() {
     // The share depends on where in a minute the replay begins.
     let sidecar = table.lines().find(|line| line.contains("sidecar")).unwrap();
     assert!(sidecar.contains("76%") || sidecar.contains("77%"), "{sidecar}");
+    for name in ["so/misspelt ", "so/renamed "] {
+        let row = table.lines().find(|line| line.contains(name)).unwrap();
+        assert!(!row.contains('%'), "{row}");
+    }
 
     // The heading has the period with data, not the one that was asked for.
     let command = format!("replay -f - -n shop --since=3d --prometheus={}", prometheus.url());

@@ -4,7 +4,7 @@
 use autoscaler_core::ratio::Ratio;
 use autoscaler_core::{Policy, Quantity, Replicas, Target, TargetKind, WhenMissing};
 
-use super::timeline::{Loads, Sample, Timeline, reading};
+use super::timeline::{Loads, Sample, Timeline, reading, with_totals};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Need {
@@ -54,6 +54,19 @@ pub(super) fn needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<
         most.map(|need| if has_work { need } else { Need { replicas: 0, ..need } })
     };
     (0..timeline.grid.steps).map(at).collect()
+}
+
+/// Returns the needs by which the recorded replicas are scored. A request that was lowered later did not overload the
+/// pods of that time.
+pub(super) fn recorded_needs(policy: &Policy, loads: &Loads, timeline: &Timeline) -> Vec<Option<Need>> {
+    let mut all = needs(policy, loads, timeline);
+    if !timeline.by_past_requests.is_empty() {
+        let past = needs(policy, &with_totals(loads, &timeline.by_past_requests), timeline);
+        for (need, past) in all.iter_mut().zip(past) {
+            *need = std::cmp::min_by_key(*need, past, |it| it.map(|it| it.replicas));
+        }
+    }
+    all
 }
 
 /// Returns the load that a target value allows for one replica. The load of a utilization is in units of one pod's

@@ -10,10 +10,10 @@ use serde::Serialize;
 
 use super::caveats;
 use super::choose::Choice;
-use super::diagnosis::{Diagnosis, diagnose};
+use super::diagnosis::{Diagnosis, diagnose, obstacles};
 use super::forecasts::{first_step, forecasts};
 use super::holdout::Search;
-use super::need::{Need, needs};
+use super::need::{Need, needs, recorded_needs};
 use super::score::Score;
 use super::simulate::Simulation;
 use super::timeline::{CAP, Loads, ReplicaCounts, Requests, Timeline, with_totals};
@@ -45,6 +45,9 @@ pub(super) struct Outcome {
     /// Whether a metric is the length of a queue.
     #[serde(skip)]
     pub(super) follows_a_queue: bool,
+    /// The overloaded minutes by the metrics that show the load, if any does.
+    #[serde(skip)]
+    pub(super) overloaded_minutes: Option<f64>,
     pub(super) bounds_change: Option<String>,
     pub(super) trust: Option<Trust>,
     pub(super) recorded: Option<Run>,
@@ -108,20 +111,12 @@ impl Outcome {
         let present = replay(&choice.present, &loads[0])?;
         let changed = choice.changed.as_ref().map(|it| replay(it, last)).transpose()?;
         let mut trust = None;
-        let mut recorded_needs = needs.clone();
         if timeline.record.is_some() {
             // The recorded replicas followed the requests of their time.
             let past = with_totals(&loads[0], &timeline.by_past_requests);
             let mut with_past_requests = None;
             if !timeline.by_past_requests.is_empty() {
                 with_past_requests = Some(replay(&choice.present, &past)?);
-                // A request that was lowered later did not overload the pods of that time.
-                for (need, past) in recorded_needs
-                    .iter_mut()
-                    .zip(super::need::needs(policy, &past, timeline))
-                {
-                    *need = std::cmp::min_by_key(*need, past, |it| it.map(|it| it.replicas));
-                }
             }
             let lower = replay(&choice.present, &scaled(&past, 100 - NOISE))?;
             let higher = replay(&choice.present, &scaled(&past, 100 + NOISE))?;
@@ -161,10 +156,17 @@ impl Outcome {
             diagnosis,
             no_saving: choice.why_no_saving(),
             follows_a_queue: choice.base().metrics.iter().any(Metric::is_a_queue),
+            overloaded_minutes: overloaded_minutes(own, record.map(|it| &it.replica_counts)),
             bounds_change: timeline.bounds_change.clone(),
             trust,
-            recorded: record
-                .map(|record| Run::new(record.replica_counts.clone(), policy.bounds, timeline, &recorded_needs)),
+            recorded: record.map(|record| {
+                Run::new(
+                    record.replica_counts.clone(),
+                    policy.bounds,
+                    timeline,
+                    &recorded_needs(policy, &loads[0], timeline),
+                )
+            }),
             settings: choice.settings.clone(),
             changed,
             lowers_cpu_target: choice.base().has_lower_cpu_target(&choice.present),
@@ -183,6 +185,28 @@ impl Outcome {
     pub(super) fn is_mismatch(&self) -> bool {
         self.trust.as_ref().is_some_and(|trust| !trust.trusted)
     }
+}
+
+/// Returns the overloaded minutes of the record, or else of the replay. Only the metrics that show the load count.
+fn overloaded_minutes(data: Data<'_>, record: Option<&ReplicaCounts>) -> Option<f64> {
+    let present = &data.choice.present;
+    let counts = |metric: &Metric| metric.shows_load() && obstacles::query_without_series(data, metric).is_none();
+    let mut policy = present.policy.clone();
+    policy
+        .metrics
+        .retain(|own| present.metrics.iter().any(|it| it.name() == own.name && counts(it)));
+    if policy.metrics.is_empty() {
+        return None;
+    }
+    let needs = &match record {
+        Some(_) => recorded_needs(&policy, data.present_loads, data.timeline),
+        None => needs(&policy, data.present_loads, data.timeline),
+    };
+    Some(
+        Data { needs, ..data }
+            .score(record.unwrap_or(data.present))
+            .short_minutes,
+    )
 }
 
 /// Returns the loads, scaled to a percentage.

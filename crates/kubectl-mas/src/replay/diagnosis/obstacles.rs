@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::{Diagnosis, MISSING_PODS, OVERLOAD, Problem, Severity};
 use crate::keda_fields::flag;
+use crate::metric::Metric;
 use crate::replay::choose::Choice;
 use crate::replay::score::Score;
 use crate::replay::timeline::{NoSeries, Requests, Sample, to_f64};
@@ -45,7 +46,11 @@ pub(super) fn find(data: Data<'_>, is_mismatch: bool) -> Option<Diagnosis> {
     let all = [
         found,
         pods_never_ran(data),
-        query_without_series(data),
+        choice
+            .present
+            .metrics
+            .iter()
+            .find_map(|it| query_without_series(data, it)),
         lags_behind_replay(data),
     ];
     let mut all: Vec<_> = all.into_iter().flatten().collect();
@@ -73,33 +78,31 @@ fn intended(mut diagnosis: Diagnosis, data: Data<'_>, is_mismatch: bool) -> Diag
     diagnosis
 }
 
-/// Finds a query that had no series in the second half of the period, or never.
-fn query_without_series(data: Data<'_>) -> Option<Diagnosis> {
-    let present = &data.choice.present;
-    let counted = &data.timeline.counted;
-    for metric in present.metrics.iter().filter(|it| present.has_own_query(it)) {
-        let has_default = metric.has_default();
-        let is_absent =
-            |total: &Sample| *total == Sample::Missing || has_default && total.number() == Some(Quantity::ZERO);
-        let when = match data.present_loads[metric.name()]
-            .totals
-            .iter()
-            .rposition(|total| !is_absent(total))
-        {
-            None => NEVER.to_owned(),
-            Some(last) if last < counted.start.midpoint(counted.end) => {
-                format!("has had no series since {} UTC", clock(data.timeline.grid.time(last)))
-            }
-            Some(_) => continue,
-        };
-        let default = if has_default {
-            ", or returned only its default value"
-        } else {
-            ""
-        };
-        return Some(no_series(metric.name(), &format!("{when}{default}")));
+/// Returns a diagnosis if the metric's query had no series in the second half of the period, or never.
+pub(in crate::replay) fn query_without_series(data: Data<'_>, metric: &Metric) -> Option<Diagnosis> {
+    if !data.choice.present.has_own_query(metric) {
+        return None;
     }
-    None
+    let counted = &data.timeline.counted;
+    let has_default = metric.has_default();
+    let is_absent = |total: &Sample| *total == Sample::Missing || has_default && total.number() == Some(Quantity::ZERO);
+    let when = match data.present_loads[metric.name()]
+        .totals
+        .iter()
+        .rposition(|total| !is_absent(total))
+    {
+        None => NEVER.to_owned(),
+        Some(last) if last < counted.start.midpoint(counted.end) => {
+            format!("has had no series since {} UTC", clock(data.timeline.grid.time(last)))
+        }
+        Some(_) => return None,
+    };
+    let default = if has_default {
+        ", or returned only its default value"
+    } else {
+        ""
+    };
+    Some(no_series(metric.name(), &format!("{when}{default}")))
 }
 
 /// Returns the diagnosis of an autoscaler whose replay does not match the record, for no known reason.

@@ -87,7 +87,7 @@ fn table_row(row: &Row, number: usize) -> String {
         "<tr><td>{badge}</td><th><a href=#a{number}>{name}</a>{namespace}</th><td>{diagnosis}</td><td class=change>{changes}{notes}</td>\
          <td class=cost>{}</td><td data-title=overloaded>{}</td><td data-title='replay matches'>{}</td></tr>\n",
         cost_cell(replay),
-        replay.share(replay.overloaded_minutes()),
+        replay.overloaded(),
         replay.matches(),
     )
 }

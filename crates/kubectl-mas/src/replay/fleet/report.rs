@@ -143,8 +143,8 @@ impl Fleet {
         let mut sentences = vec![
             format!("The data is from {}.", self.prometheus),
             "Overloaded is the share of the time in which the load per Ready pod exceeded the target value plus the \
-             tolerance, or --capacity: as recorded, or else as replayed. A negative saving is a cost. Cores and GiB are \
-             the pods' requests, averaged over the period."
+             tolerance, or --capacity: as recorded, or else as replayed. Memory, latencies and queues do not count as \
+             load. A negative saving is a cost. Cores and GiB are the pods' requests, averaged over the period."
                 .to_owned(),
         ];
         if let (Some(core), Some(gib)) = (self.prices.core_hour, self.prices.gib_hour) {

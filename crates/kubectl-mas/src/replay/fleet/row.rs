@@ -65,6 +65,8 @@ pub(super) struct Replay {
     pub(super) since: Timestamp,
     /// The overloaded minutes of the recorded replicas.
     pub(super) recorded_short_minutes: Option<f64>,
+    /// The recorded or else the replayed overload, by the metrics that show the load. `None` if no metric does.
+    pub(super) overloaded_minutes: Option<f64>,
     /// The change as YAML and as a command, if it can be written as such.
     yaml: Option<String>,
     command: Option<String>,
@@ -122,7 +124,12 @@ impl Row {
         let weight = |row: &Self| {
             let it = row.replay.as_ref()?;
             let is_risk = row.verdict.as_ref()?.severity <= Severity::Warning;
-            let overload = if is_risk { it.overloaded_minutes() } else { 0.0 };
+            let by_any_metric = it.recorded_short_minutes.unwrap_or(it.score.short_minutes);
+            let overload = if is_risk {
+                it.overloaded_minutes.unwrap_or(by_any_metric)
+            } else {
+                0.0
+            };
             Some((overload, it.saving.as_ref().map(|it| it.cost.rank()), it.cost.rank()))
         };
         let by_weight = weight(other).partial_cmp(&weight(self)).unwrap_or(Ordering::Equal);
@@ -180,6 +187,7 @@ impl Replay {
         Self {
             since: outcome.since,
             recorded_short_minutes: outcome.recorded.as_ref().map(|it| it.score.short_minutes),
+            overloaded_minutes: outcome.overloaded_minutes,
             yaml: suggestion.map(|it| it.yaml.clone()),
             command: suggestion.and_then(|it| it.command.clone()),
             notes,
@@ -201,9 +209,10 @@ impl Replay {
         saved.or(self.added_cost.map(|it| it.times(-1.0)))
     }
 
-    /// Returns the recorded overload, or without a record the replayed one.
-    pub(super) fn overloaded_minutes(&self) -> f64 {
-        self.recorded_short_minutes.unwrap_or(self.score.short_minutes)
+    /// Formats the overload as a share of the period.
+    pub(super) fn overloaded(&self) -> String {
+        self.overloaded_minutes
+            .map_or("-".to_owned(), |minutes| self.share(minutes))
     }
 
     /// Formats some minutes as a share of the period.

@@ -15,7 +15,7 @@ type Column = (&'static str, fn(&Replay) -> String);
 const WIDTH: usize = 120;
 const SEE_BELOW: &str = "see below";
 
-const OVERLOADED: Column = ("OVERLOADED", |it| it.share(it.overloaded_minutes()));
+const OVERLOADED: Column = ("OVERLOADED", Replay::overloaded);
 
 const SAVES: Column = ("SAVES", |it| match it.net_saving() {
     Some(Cost {
@@ -38,7 +38,9 @@ const MONEY: Column = ("SAVES-PER-MONTH", |it| saved(it, |cost| cost.money_per_m
 
 const WIDE_SCORES: [Column; 8] = [
     ("POD-HOURS", |it| figure(it.score.pod_hours)),
-    ("OVERLOADED-MINUTES", |it| figure(it.overloaded_minutes())),
+    ("OVERLOADED-MINUTES", |it| {
+        it.overloaded_minutes.map_or("-".to_owned(), figure)
+    }),
     ("CHANGES", |it| it.score.changes.to_string()),
     ("FLAPS", |it| it.score.flaps.to_string()),
     ("AT-MIN", |it| it.share(it.score.minutes_at_minimum)),

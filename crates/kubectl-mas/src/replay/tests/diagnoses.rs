@@ -260,3 +260,22 @@ fn change_is_written_as_yaml_of_the_users_own_kind(#[case] kind: &str, #[case] s
         )
     );
 }
+
+#[rstest]
+#[case("sum(requests)", 50, Some(0.0))]
+#[case("sum(requests)", 150, Some(60.0))]
+#[case("sum(requests) or vector(0)", 0, None)]
+#[case("sum(jobs_waiting)", 150, None)]
+fn overload_of_a_row_counts_only_metrics_that_show_the_load(
+    #[case] query: &str,
+    #[case] load: i64,
+    #[case] expected: Option<f64>,
+) {
+    let metrics = [("load", query), ("latency", "latency")]
+        .map(|(name, query)| json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": 10}}));
+    let case = case(&json!({"metrics": metrics}), &[(60, load)]);
+    let latency = Case::new(&json!({}), &[], &[(60, 500)]).load;
+    let loads = Loads::from([("load".to_owned(), case.load), ("latency".to_owned(), latency)]);
+    let outcome = Outcome::new(&case.choice, &case.timeline, &[loads], false).unwrap();
+    assert_eq!(outcome.overloaded_minutes, expected);
+}
