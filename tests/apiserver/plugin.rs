@@ -4,6 +4,7 @@
 mod cases;
 mod convert;
 mod diagnoses;
+mod first_run;
 mod fleet;
 mod habits;
 mod installations;

@@ -140,6 +140,13 @@ impl Manifest {
         }
     }
 
+    /// Returns whether the object is in a cluster, or was exported from one. `kubectl autoscale --dry-run` prints a
+    /// status too, but that has only empty values.
+    pub(crate) fn was_applied(&self) -> bool {
+        let mut status = self.object["status"].as_object().into_iter().flatten();
+        !self.is_from_a_file() || status.any(|(_, value)| !value.is_null() && *value != 0)
+    }
+
     pub(crate) fn is_from_a_file(&self) -> bool {
         self.origin.is_some()
     }

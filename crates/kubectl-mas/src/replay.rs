@@ -18,6 +18,7 @@ mod change;
 mod choose;
 mod conclusion;
 mod diagnosis;
+mod first_run;
 mod fleet;
 mod forecasts;
 mod gather;

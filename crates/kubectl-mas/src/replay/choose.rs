@@ -21,8 +21,9 @@ const ALONE: &str = "replay it alone, with that server in --prometheus";
 
 #[derive(Debug)]
 pub(super) struct Choice {
-    /// The autoscaler that scales the workload now, and so produced the recorded replicas.
+    /// The autoscaler that scales the workload now, or else the named one.
     pub(super) present: Autoscaler,
+    pub(super) deployed: Deployed,
     /// The autoscaler that the user named, unchanged. It differs from `present` if another autoscaler scales its
     /// target.
     pub(super) named: Autoscaler,
@@ -39,6 +40,16 @@ pub(super) struct Choice {
     pub(super) budgets: Budgets,
     /// Whether the user selected several autoscalers.
     pub(super) is_one_of_many: bool,
+}
+
+/// What the manifests say about whether the present autoscaler has been in charge of its target.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Deployed {
+    Yes,
+    /// It is a dry run, and no other autoscaler scales its target.
+    DryRun,
+    /// It is a file without a status.
+    Unknown,
 }
 
 impl Choice {
@@ -189,6 +200,13 @@ impl<'a> Workloads<'a> {
         let is_target_missing = self.missing_targets.contains(&named.target());
         let acting = writer.unwrap_or(named);
         let reporting = [acting].into_iter().chain(self.hpas.get(&acting.identity()).copied());
+        let deployed = if acting.object["spec"]["mode"] == "DryRun" {
+            Deployed::DryRun
+        } else if writer.is_some() || reporting.clone().any(Manifest::was_applied) {
+            Deployed::Yes
+        } else {
+            Deployed::Unknown
+        };
         let conditions = reporting.filter_map(|it| it.object["status"]["conditions"].as_array());
         let read =
             |it: &Manifest| Autoscaler::from_manifest(it).with_context(|| format!("{} {}", it.kind(), it.name()));
@@ -196,6 +214,7 @@ impl<'a> Workloads<'a> {
         let changed = (writer.is_some() || !settings.is_empty()).then(|| named.with(settings).context("--set"));
         Ok(Choice {
             present,
+            deployed,
             settings: settings.to_vec(),
             changed: changed.transpose()?,
             named,

@@ -3,6 +3,7 @@
 use autoscaler_api::KIND;
 
 use super::diagnosis::{Diagnosis, Problem};
+use super::first_run::HighestLoad;
 use super::outcome::{Identity, Outcome};
 use super::score::Score;
 use super::suggest::SMALLEST_SAVING;
@@ -13,26 +14,33 @@ use crate::text::{counted, duration, figure};
 const IDLE_CPU: &str =
     "each further pod adds its idle CPU, which the replay leaves out, so the cost can be much higher";
 
-/// Summarizes the outcome: the effect of `--set`, the diagnosis with its change, and any doubt about the replay.
+/// Summarizes the outcome: a first run against the record, the effect of `--set`, the diagnosis with its change, and
+/// any doubt about the replay.
 pub(super) fn conclusion(outcome: &Outcome) -> String {
     let present = &outcome.present.score;
-    let mut sentences = Vec::new();
+    let problem = outcome.diagnosis.problem;
+    let mut sentences: Vec<_> = first_run_notes(outcome)
+        .iter()
+        .map(|it| with_initial(it, str::to_uppercase) + ".")
+        .collect();
     if let Some(changed) = &outcome.changed {
-        let doubt = outcome
-            .no_saving
-            .as_ref()
-            .map(|why| format!(", but that is no prediction, because {why}"));
-        let mut effect = against(&changed.score, present, outcome.lowers_cpu_target);
+        let mut effect = against(&changed.score, present, outcome.lowers_cpu_target) + &doubt(outcome);
         if outcome.lowers_cpu_target {
             effect = format!("{effect}; {IDLE_CPU}");
         }
-        sentences.push(format!(
-            "{} {effect}{}.",
-            changed_settings(outcome),
-            doubt.unwrap_or_default()
-        ));
+        let basis = if sentences.is_empty() {
+            ""
+        } else {
+            "Compared with the unchanged autoscaler, "
+        };
+        sentences.push(format!("{basis}{} {effect}.", changed_settings(outcome)));
     }
-    sentences.push(outcome.diagnosis.finding.clone());
+    let finding = &outcome.diagnosis.finding;
+    if outcome.has_never_run() && !problem.prevents_search() && problem != Problem::UntestedTarget {
+        sentences.push(format!("In the replay, {}", with_initial(finding, str::to_lowercase)));
+    } else {
+        sentences.push(finding.clone());
+    }
     sentences.extend(action(outcome));
     if let Some(why) = &outcome.no_saving {
         sentences.push(format!("No saving is estimated, because {why}."));
@@ -43,7 +51,6 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
     if let Some(change) = &outcome.bounds_change {
         sentences.push(format!("{change}, but the replay uses today's value throughout."));
     }
-    let problem = outcome.diagnosis.problem;
     if outcome.is_mismatch() && problem != Problem::Mismatch && !problem.prevents_search() {
         sentences.push("The replay does not match the recorded replicas, so treat it with caution.".to_owned());
     }
@@ -56,6 +63,39 @@ pub(super) fn conclusion(outcome: &Outcome) -> String {
     sentences.join(" ")
 }
 
+/// Compares an autoscaler that has not scaled yet with the record. The sentences lack their capitals and full stops.
+pub(super) fn first_run_notes(outcome: &Outcome) -> Vec<String> {
+    let Some((first_run, recorded)) = outcome.first_comparison() else {
+        return Vec::new();
+    };
+    let (subject, run) = match &outcome.changed {
+        Some(changed) => ("the changed autoscaler", changed),
+        None => ("this autoscaler", &outcome.present),
+    };
+    let mut notes = vec![format!(
+        "compared with the recorded {}, {subject} {}{}",
+        first_run.recorded_replicas(),
+        against(&run.score, recorded, false),
+        doubt(outcome)
+    )];
+    notes.extend(first_run.highest_loads.iter().map(HighestLoad::describe));
+    if outcome.diagnosis.problem != Problem::UntestedTarget {
+        notes.extend(first_run.warning().map(|warning| format!("warning: {warning}")));
+    }
+    notes
+}
+
+/// Returns the clause that follows a comparison if the replay cannot predict a cost, and else an empty text.
+fn doubt(outcome: &Outcome) -> String {
+    let why = outcome.no_saving.as_ref();
+    why.map_or_else(String::new, |why| format!(", but that is no prediction, because {why}"))
+}
+
+fn with_initial(text: &str, change: fn(&str) -> String) -> String {
+    let (initial, rest) = text.split_at_checked(1).unwrap_or(("", text));
+    change(initial) + rest
+}
+
 /// Says what to change and what that does, or what a search has found in vain.
 fn action(outcome: &Outcome) -> Option<String> {
     let Diagnosis {
@@ -65,8 +105,13 @@ fn action(outcome: &Outcome) -> Option<String> {
     if outcome.no_saving.is_none()
         && let Some(suggestion) = suggestion
     {
+        let subject = if outcome.has_never_run() {
+            "Compared with that replay, the change"
+        } else {
+            "That"
+        };
         return Some(format!(
-            "What to change: {change}. That {}.",
+            "What to change: {change}. {subject} {}.",
             effect(suggestion, outcome)
         ));
     }

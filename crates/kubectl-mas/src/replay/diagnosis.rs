@@ -9,6 +9,7 @@ mod risks;
 use anyhow::Result;
 use serde::Serialize;
 
+use super::first_run::FirstRun;
 use super::holdout::Search;
 use super::timeline::Timeline;
 use super::trial::{Data, Suggestion};
@@ -37,6 +38,7 @@ pub(super) enum Problem {
     Stopped,
     FixedSize,
     Mismatch,
+    UntestedTarget,
     AlwaysAboveTarget,
     LimitedByMaximum,
     LateForRise,
@@ -71,6 +73,7 @@ pub(super) struct Diagnosis {
 pub(super) fn diagnose(
     data: Data<'_>,
     own: Data<'_>,
+    first_run: Option<&FirstRun>,
     is_mismatch: bool,
     suggests: bool,
     missing: &mut Vec<String>,
@@ -91,8 +94,20 @@ pub(super) fn diagnose(
     if is_mismatch && risk.as_ref().is_none_or(|risk| risk.severity > Severity::Warning) {
         risk = Some(obstacles::mismatch());
     }
+    // Every risk and saving is measured against the target value, so a doubt about that value comes before them.
+    if data.record.is_none()
+        && risk.as_ref().is_none_or(|risk| !risk.problem.prevents_search())
+        && let Some(warning) = first_run.and_then(FirstRun::warning)
+    {
+        let untested = Diagnosis::new(
+            Severity::Warning,
+            Problem::UntestedTarget,
+            format!("Warning: {warning}."),
+        );
+        risk = Some(untested.with_advice("lower the target value, or check in a load test that a pod can serve it"));
+    }
     let problem = risk.as_ref().map(|risk| risk.problem);
-    // For one autoscaler, a search despite a mismatch lets the user tune a manifest that has never run.
+    // For one autoscaler, a search despite a mismatch lets the user tune a manifest that differs from the one that ran.
     let is_useful = choice.why_no_saving().is_none()
         && !problem.is_some_and(Problem::prevents_search)
         && !(is_mismatch && choice.is_one_of_many);
@@ -145,6 +160,7 @@ impl Problem {
             Self::Stopped => "stopped or paused",
             Self::FixedSize => "fixed size",
             Self::Mismatch => "replay does not match",
+            Self::UntestedTarget => "untested target value",
             Self::AlwaysAboveTarget => "always above its target",
             Self::LimitedByMaximum => "limited by maxReplicas",
             Self::LateForRise => "late for a daily rise",

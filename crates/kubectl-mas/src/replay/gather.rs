@@ -97,7 +97,7 @@ impl<'a> Gatherer<'a> {
         let counted = first.max(since)..grid.steps;
         let requests = self.pod_requests(&choice.present).await;
         let minutes = self.ranges.with_grid(grid.minutes_from(counted.start));
-        let bounds_change = record::bounds_change(minutes, &self.queries(&choice.present).bounds()).await?;
+        let (is_hpa_recorded, bounds_change) = record::bounds(minutes, &self.queries(&choice.present).bounds()).await?;
         let (changed_at, bounds_change) = bounds_change.unzip();
         let without_start_up = self.without_start_up(&choice.present, &loads[0]).await?;
         let Self {
@@ -127,6 +127,7 @@ impl<'a> Gatherer<'a> {
             capacity: assumed.capacity.unwrap_or_else(|| tolerated_percent(&choice.present)),
             requests,
             total_queries,
+            is_hpa_recorded,
             bounds_change,
             bounds_changed_at: changed_at.map_or(0, |at| grid.whole_steps_in(at.duration_since(grid.time(0)))),
             by_past_requests,

@@ -9,8 +9,9 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::caveats;
-use super::choose::Choice;
-use super::diagnosis::{Diagnosis, diagnose, obstacles};
+use super::choose::{Choice, Deployed};
+use super::diagnosis::{Diagnosis, Problem, diagnose, obstacles};
+use super::first_run::FirstRun;
 use super::forecasts::{first_step, forecasts};
 use super::holdout::Search;
 use super::need::{Need, needs, recorded_needs};
@@ -49,6 +50,9 @@ pub(super) struct Outcome {
     #[serde(skip)]
     pub(super) overloaded_minutes: Option<f64>,
     pub(super) bounds_change: Option<String>,
+    #[serde(skip)]
+    pub(super) deployed: Deployed,
+    pub(super) first_run: Option<FirstRun>,
     pub(super) trust: Option<Trust>,
     pub(super) recorded: Option<Run>,
     pub(super) present: Run,
@@ -124,6 +128,13 @@ impl Outcome {
                 [with_past_requests.as_ref().unwrap_or(&present), &lower, &higher].map(|run| &run.replica_counts);
             trust = Trust::new(replays, timeline, policy.interval);
         }
+        let record = trust
+            .as_ref()
+            .and(timeline.record.as_ref())
+            .map(|it| &it.replica_counts);
+        let first_run = FirstRun::new(choice, timeline, &with_totals(last, &timeline.without_start_up));
+        // Keep a match, because an autoscaler that has stayed at a bound also leaves a record without changes.
+        trust.take_if(|trust| first_run.is_some() && !trust.trusted);
         let mut seen = HashSet::new();
         missing.retain(|message| seen.insert(message.clone()));
 
@@ -134,6 +145,7 @@ impl Outcome {
             present_loads: &loads[0],
             timeline,
             needs: &needs,
+            record: trust.as_ref().and(record),
             present: &present.replica_counts,
         };
         let own = Data {
@@ -141,8 +153,7 @@ impl Outcome {
             ..data
         };
         let is_mismatch = trust.as_ref().is_some_and(|trust| !trust.trusted);
-        let (diagnosis, search) = diagnose(data, own, is_mismatch, suggests, &mut missing)?;
-        let record = timeline.record.as_ref().filter(|_| trust.is_some());
+        let (diagnosis, search) = diagnose(data, own, first_run.as_ref(), is_mismatch, suggests, &mut missing)?;
         let mut outcome = Self {
             present_autoscaler: Identity::new(&choice.present),
             autoscaler: Identity::new(&choice.named),
@@ -156,12 +167,14 @@ impl Outcome {
             diagnosis,
             no_saving: choice.why_no_saving(),
             follows_a_queue: choice.base().metrics.iter().any(Metric::is_a_queue),
-            overloaded_minutes: overloaded_minutes(own, record.map(|it| &it.replica_counts)),
+            overloaded_minutes: overloaded_minutes(own),
             bounds_change: timeline.bounds_change.clone(),
+            deployed: choice.deployed,
+            first_run,
             trust,
             recorded: record.map(|record| {
                 Run::new(
-                    record.replica_counts.clone(),
+                    record.clone(),
                     policy.bounds,
                     timeline,
                     &recorded_needs(policy, &loads[0], timeline),
@@ -181,6 +194,19 @@ impl Outcome {
         Ok(outcome)
     }
 
+    /// Returns whether the recorded replicas are those of a workload without this autoscaler.
+    pub(super) const fn has_never_run(&self) -> bool {
+        self.first_run.is_some() && self.trust.is_none()
+    }
+
+    /// Returns the first run and the recorded score to compare it with, unless the autoscaler would not scale at all.
+    pub(super) fn first_comparison(&self) -> Option<(&FirstRun, &Score)> {
+        if matches!(self.diagnosis.problem, Problem::NotScaling | Problem::Stopped) {
+            return None;
+        }
+        Some((self.first_run.as_ref()?, &self.recorded.as_ref()?.score))
+    }
+
     /// Returns whether replicas are recorded, and the replay does not match them.
     pub(super) fn is_mismatch(&self) -> bool {
         self.trust.as_ref().is_some_and(|trust| !trust.trusted)
@@ -188,7 +214,7 @@ impl Outcome {
 }
 
 /// Returns the overloaded minutes of the record, or else of the replay. Only the metrics that show the load count.
-fn overloaded_minutes(data: Data<'_>, record: Option<&ReplicaCounts>) -> Option<f64> {
+fn overloaded_minutes(data: Data<'_>) -> Option<f64> {
     let present = &data.choice.present;
     let counts = |metric: &Metric| metric.shows_load() && obstacles::query_without_series(data, metric).is_none();
     let mut policy = present.policy.clone();
@@ -198,13 +224,13 @@ fn overloaded_minutes(data: Data<'_>, record: Option<&ReplicaCounts>) -> Option<
     if policy.metrics.is_empty() {
         return None;
     }
-    let needs = &match record {
+    let needs = &match data.record {
         Some(_) => recorded_needs(&policy, data.present_loads, data.timeline),
         None => needs(&policy, data.present_loads, data.timeline),
     };
     Some(
         Data { needs, ..data }
-            .score(record.unwrap_or(data.present))
+            .score(data.record.unwrap_or(data.present))
             .short_minutes,
     )
 }

@@ -70,15 +70,17 @@ pub(super) async fn read(
     Ok((None, given.unwrap_or_else(|| assumed(missing))))
 }
 
-/// Returns the time and a description of the last change of an HPA's bounds. `selectors` has the name and the series of
-/// each bound.
-pub(super) async fn bounds_change(
+/// Returns whether an HPA's bounds are recorded, and the time and a description of their last change. `selectors` has
+/// the name and the series of each bound.
+pub(super) async fn bounds(
     mut ranges: Ranges<'_>,
     selectors: &[(&str, String)],
-) -> Result<Option<(Timestamp, String)>> {
+) -> Result<(bool, Option<(Timestamp, String)>)> {
+    let mut is_recorded = false;
     let mut latest = None;
     for (name, selector) in selectors {
         let counts = counts(&mut ranges, name, selector).await?.unwrap_or_default();
+        is_recorded |= !counts.is_empty();
         let known = counts
             .iter()
             .enumerate()
@@ -89,13 +91,14 @@ pub(super) async fn bounds_change(
             }
         }
     }
-    Ok(latest.map(|(step, name, old, new)| {
+    let change = latest.map(|(step, name, old, new)| {
         let time = ranges.grid.time(step);
         (
             time,
             format!("{name} changed from {old} to {new} at {} UTC", clock(time)),
         )
-    }))
+    });
+    Ok((is_recorded, change))
 }
 
 fn assumed(missing: &mut Vec<String>) -> SignedDuration {

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::choose::Deployed;
 use super::conclusion::{changed_settings, conclusion, effect};
 use super::holdout::Search;
 use super::outcome::{Identity, Outcome};
@@ -102,6 +103,15 @@ pub(super) fn details(outcome: &Outcome) -> Vec<Block> {
 }
 
 fn trust_text(outcome: &Outcome) -> String {
+    if outcome.has_never_run() {
+        let text = if outcome.deployed == Deployed::DryRun {
+            "The autoscaler is a dry run, so the recorded replicas show the workload without it."
+        } else {
+            "The autoscaler counts as new, because its manifest has no status, and the recorded replicas changed rarely \
+             or never. If it does run, replay it by its name, without -f."
+        };
+        return text.to_owned();
+    }
     let Some(trust) = &outcome.trust else {
         return "There are no recorded replicas to check the replay against.".to_owned();
     };
@@ -147,6 +157,9 @@ fn trust_text(outcome: &Outcome) -> String {
         sentences.push(
             "The settings may have been different, or another writer set the replicas: try a later --since.".to_owned(),
         );
+    }
+    if !trust.trusted && outcome.deployed == Deployed::Unknown {
+        sentences.push("If this manifest has never run, replay it as a MetricAutoscaler with mode: DryRun.".to_owned());
     }
     sentences.join(" ")
 }
@@ -271,7 +284,7 @@ fn risks(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String> {
         .recorded
         .as_ref()
         .map_or(0.0, |it| outcome.present.score.saving(&it.score).abs());
-    if (0.0..error).contains(&suggestion.saving()) {
+    if !outcome.has_never_run() && (0.0..error).contains(&suggestion.saving()) {
         sentences.push(format!(
             "The saving is uncertain: the replay differs from the recorded pod-hours by {}%.",
             figure(error)

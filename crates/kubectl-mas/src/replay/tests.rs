@@ -3,6 +3,7 @@
 
 mod advice;
 mod diagnoses;
+mod first_run;
 mod planning;
 
 use autoscaler_core::Quantity;

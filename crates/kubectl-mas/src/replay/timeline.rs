@@ -143,6 +143,8 @@ pub(super) struct Timeline {
     pub(super) requests: Requests,
     /// The queries that could replace the metrics, by metric name.
     pub(super) total_queries: BTreeMap<String, TotalQuery>,
+    /// Whether kube-state-metrics has recorded the present autoscaler's HPA in the scored period.
+    pub(super) is_hpa_recorded: bool,
     /// The last change of the HPA's bounds in the scored period, as a sentence without its full stop.
     pub(super) bounds_change: Option<String>,
     /// The step of that change, or 0.

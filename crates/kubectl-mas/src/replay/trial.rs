@@ -75,6 +75,8 @@ pub(super) struct Data<'a> {
     pub(super) present_loads: &'a Loads,
     pub(super) timeline: &'a Timeline,
     pub(super) needs: &'a [Option<Need>],
+    /// The recorded replica counts, unless the present autoscaler has never run.
+    pub(super) record: Option<&'a ReplicaCounts>,
     /// The replay to compare with.
     pub(super) present: &'a ReplicaCounts,
 }
@@ -121,8 +123,8 @@ impl Suggestion {
 impl<'a> Data<'a> {
     /// Returns the recorded replica counts if they belong to this autoscaler, and else the replayed ones.
     pub(super) fn real_counts(self) -> &'a ReplicaCounts {
-        match &self.timeline.record {
-            Some(record) if self.choice.changed.is_none() => &record.replica_counts,
+        match self.record {
+            Some(record) if self.choice.changed.is_none() => record,
             Some(_) | None => self.present,
         }
     }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Diagnosis, MISSING_PODS, OVERLOAD, Problem, Severity};
 use crate::keda_fields::flag;
 use crate::metric::Metric;
-use crate::replay::choose::Choice;
+use crate::replay::choose::{Choice, Deployed};
 use crate::replay::score::Score;
 use crate::replay::timeline::{NoSeries, Requests, Sample, to_f64};
 use crate::replay::trial::Data;
@@ -230,12 +230,13 @@ fn missing_request(choice: &Choice, requests: Requests) -> Option<Diagnosis> {
 /// Finds pods that the load needed, and that were requested but did not become Ready.
 fn pods_never_ran(data: Data<'_>) -> Option<Diagnosis> {
     let timeline = data.timeline;
+    let record = data.record?;
     let longest = timeline.grid.steps_in(LONGEST_START.max(timeline.ready_after * 2));
     let mut waited = 0;
     let mut most_ready = 0;
     let mut stuck = Vec::new();
     for step in timeline.counted.clone() {
-        let Some(count) = timeline.recorded(step) else { continue };
+        let Some(count) = record[step] else { continue };
         waited += 1;
         if count.ready >= count.replicas || count.ready > most_ready {
             waited = 0;
@@ -264,13 +265,11 @@ fn pods_never_ran(data: Data<'_>) -> Option<Diagnosis> {
 /// Finds a record that is far more overloaded than its settings explain.
 fn lags_behind_replay(data: Data<'_>) -> Option<Diagnosis> {
     let Data { choice, timeline, .. } = data;
-    if choice.why_no_saving().is_some()
-        || choice.present.original["spec"]["mode"] == "DryRun"
-        || !timeline.by_past_requests.is_empty()
+    if choice.why_no_saving().is_some() || choice.deployed == Deployed::DryRun || !timeline.by_past_requests.is_empty()
     {
         return None;
     }
-    let counts = &timeline.record.as_ref()?.replica_counts;
+    let counts = data.record?;
     let bounds = choice.present.policy.bounds;
     // Load beyond the maximum overloads the record and the replay alike.
     let mut needs = data.needs.to_vec();

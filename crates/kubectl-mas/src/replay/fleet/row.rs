@@ -8,10 +8,12 @@ use serde::Serialize;
 
 use super::prices::{Cost, Prices};
 use crate::manifest::Manifest;
-use crate::replay::conclusion::{cautions, conclusion};
+use crate::replay::choose::Deployed;
+use crate::replay::conclusion::{cautions, conclusion, first_run_notes};
 use crate::replay::diagnosis::{Diagnosis, Problem, Severity};
 use crate::replay::outcome::{Identity, Outcome};
 use crate::replay::score::Score;
+use crate::replay::trial::Suggestion;
 use crate::selection::Name;
 use crate::setting::Setting;
 use crate::text::percent;
@@ -73,7 +75,7 @@ pub(super) struct Replay {
     /// What a user must know before making the change, or to understand the row.
     pub(super) notes: Vec<String>,
     conclusion: String,
-    /// Whether the replay matches the recorded replicas. `None` if none are recorded.
+    /// Whether the replay matches the recorded replicas. `None` if none are recorded, or it has never run.
     matches_record: Option<bool>,
     /// The autoscaler that scales the workload now, if it is another one.
     scaled_by: Option<String>,
@@ -144,22 +146,19 @@ impl Replay {
         let score = outcome.changed.as_ref().unwrap_or(&outcome.present).score;
         // A replay that does not match says nothing about the real cost.
         let paid = match &outcome.recorded {
-            Some(recorded) if outcome.is_mismatch() => recorded.score,
+            Some(recorded) if outcome.is_mismatch() || outcome.has_never_run() => recorded.score,
             _ => score,
         };
         let cost = Cost::new(&paid, outcome.requests, prices);
         let mut saving = None;
         let mut added_cost = None;
-        if outcome.no_saving.is_none()
-            && let Some(suggestion) = suggestion
-        {
-            let percent = suggestion.saving();
+        if let Some(percent) = saved_percent(outcome) {
             if percent > 0.0 && !outcome.is_mismatch() {
                 saving = Some(Saving {
                     percent,
                     cost: cost.times(percent / 100.0),
-                    settings: suggestion.settings.clone(),
-                    command: suggestion.command.clone(),
+                    settings: suggestion.map(|it| it.settings.clone()).unwrap_or_default(),
+                    command: suggestion.and_then(|it| it.command.clone()),
                 });
             } else if percent < 0.0 {
                 added_cost = Some(cost.times(-percent / 100.0));
@@ -167,7 +166,12 @@ impl Replay {
         }
         let Identity { kind, name, .. } = &outcome.present_autoscaler;
         let scaled_by = outcome.changed.is_some().then(|| format!("{kind} {name}"));
-        let mut notes = suggestion.map(|it| cautions(it, outcome)).unwrap_or_default();
+        let mut notes = Vec::new();
+        if outcome.has_never_run() || outcome.deployed == Deployed::DryRun {
+            notes.push("it does not scale this workload yet".to_owned());
+            notes.extend(first_run_notes(outcome));
+        }
+        notes.extend(suggestion.into_iter().flat_map(|it| cautions(it, outcome)));
         if let Some(other) = &scaled_by {
             notes.push(format!("{other} scales this workload now"));
         }
@@ -227,4 +231,20 @@ impl Replay {
             None => "unknown",
         }
     }
+}
+
+/// Returns what the change saves, in percent of today's cost. For an autoscaler that has never run, starting it is part
+/// of the change.
+fn saved_percent(outcome: &Outcome) -> Option<f64> {
+    if outcome.no_saving.is_some() || outcome.diagnosis.problem == Problem::UntestedTarget {
+        return None;
+    }
+    let by_change = outcome.diagnosis.suggestion.as_ref().map(Suggestion::saving);
+    if !outcome.has_never_run() {
+        return by_change;
+    }
+    let (_, recorded) = outcome.first_comparison()?;
+    let mut started = outcome.present.score;
+    started.pod_hours *= 1.0 - by_change.unwrap_or_default() / 100.0;
+    (recorded.pod_hours > 0.0).then(|| started.saving(recorded))
 }

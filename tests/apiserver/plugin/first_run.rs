@@ -1,0 +1,159 @@
+//! Tests the way to a first autoscaler, for a Deployment with a fixed size whose past is in a real Prometheus.
+
+use std::cell::Cell;
+use std::f64::consts::TAU;
+use std::fs;
+use std::time::Duration;
+
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use serde_json::{Value, json};
+
+use super::{as_admin, autoscaler, autoscalers, mas, patched, replayed};
+use crate::test_env::{TestEnv, assert_contains, assert_mentions};
+
+const PERIOD: Duration = Duration::from_hours(8);
+const SCRAPE: Duration = Duration::from_secs(30);
+/// The requests per second at which a pod uses 70 percent of its request of 500m.
+const RIGHT_TARGET: f64 = 175.0;
+const IDLE_CORES: f64 = 0.05;
+
+/// Starts a Prometheus with the past of `web`, whose load rises from 200 to 1,200 requests per second and falls again.
+async fn fixed_size(namespace: &str, replicas: u32) -> Prometheus {
+    let mut options = PrometheusOptions::default();
+    let mut add = |name: &str, labels: &str, value: &dyn Fn(Duration) -> f64| {
+        let series = format!("{name}{{namespace='{namespace}',{labels}}}").replace('\'', "\"");
+        options = std::mem::take(&mut options).with_history(series, PERIOD, SCRAPE, value);
+    };
+    let requests = |age: Duration| (700.0 - 500.0 * (TAU * age.div_duration_f64(PERIOD)).cos()) / f64::from(replicas);
+    let cores = |age| IDLE_CORES + (0.35 - IDLE_CORES) * requests(age) / RIGHT_TARGET;
+    for letter in ('j'..='t').filter(|letter| *letter != 'o').take(replicas as usize) {
+        let pod = format!("pod='web-5d8f7-bcdf{letter}',container='app'");
+        add("http_requests_total", &format!("{pod},app='web'"), &counter(requests));
+        add("container_cpu_usage_seconds_total", &pod, &counter(cores));
+        add(
+            "kube_pod_container_resource_requests",
+            &format!("{pod},resource='cpu'"),
+            &|_| 0.5,
+        );
+    }
+    for name in ["kube_deployment_spec_replicas", "kube_deployment_status_replicas_ready"] {
+        add(name, "deployment='web'", &|_| replicas.into());
+    }
+    add(
+        "kube_horizontalpodautoscaler_spec_max_replicas",
+        "horizontalpodautoscaler='stuck'",
+        &|_| 10.0,
+    );
+    Prometheus::start(options).await.unwrap()
+}
+
+fn counter(rate: impl Fn(Duration) -> f64) -> impl Fn(Duration) -> f64 {
+    let total = Cell::new(0.0);
+    move |age| total.replace(total.get() + SCRAPE.as_secs_f64() * rate(age))
+}
+
+fn on_requests(query: &str, target: f64) -> Value {
+    autoscaler(
+        &json!([{"name": "requests", "prometheus": {"query": query}, "target": {"averageValue": target.to_string()}}]),
+    )
+}
+
+fn web(target: f64) -> Value {
+    on_requests("sum(rate(http_requests_total[2m]))", target)
+}
+
+#[track_caller]
+fn assert_first_run(outcome: &Value, highest_load: f64) {
+    let conclusion = outcome["conclusion"].as_str().unwrap();
+    assert!(conclusion.starts_with("Compared with the recorded"), "{conclusion}");
+    assert!(
+        outcome["trust"].is_null() && !conclusion.contains("writer"),
+        "{conclusion}"
+    );
+    let found = outcome["firstRun"]["highestLoads"][0]["perReadyPod"].as_f64().unwrap();
+    assert!((found / highest_load - 1.0).abs() < 0.02, "{conclusion}");
+}
+
+#[tokio::test]
+async fn file_that_has_never_run_is_compared_with_the_fixed_size() {
+    for (replicas, cost) in [(8, "fewer pod-hours"), (4, "more pod-hours")] {
+        let prometheus = fixed_size("shop", replicas).await;
+        let dry_run = patched(web(RIGHT_TARGET), &json!({"spec": {"mode": "DryRun"}}));
+        for (manifest, flags, problem, cost) in [
+            (web(RIGHT_TARGET), &["--since=7h"][..], "Healthy", cost),
+            (dry_run, &["--since=7h"], "Healthy", cost),
+            (
+                web(1_000.0),
+                &["--since=7h", "--suggest"],
+                "UntestedTarget",
+                "fewer pod-hours",
+            ),
+        ] {
+            let outcome = replayed(&prometheus, &manifest, flags).await.unwrap();
+            assert_first_run(&outcome, 1_200.0 / f64::from(replicas));
+            assert_eq!(outcome["diagnosis"]["problem"], problem);
+            assert_contains(outcome["conclusion"].as_str().unwrap(), cost);
+        }
+        let misspelt = on_requests("sum(rate(htp_requests_total[2m])) or vector(0)", RIGHT_TARGET);
+        let outcome = replayed(&prometheus, &misspelt, &["--since=7h"]).await.unwrap();
+        assert_eq!(outcome["diagnosis"]["problem"], "NotScaling");
+        assert!(!outcome["conclusion"].to_string().contains("pod-hours"));
+    }
+}
+
+#[tokio::test]
+async fn output_of_kubectl_autoscale_is_a_first_run_unless_its_hpa_is_recorded() {
+    let env = TestEnv::new("first-hpa").await;
+    env.create_workload("Deployment", "web", 0).await;
+    let prometheus = fixed_size("shop", 8).await;
+    let command = "autoscale deployment web --min=2 --max=10 --dry-run=client -o json";
+    let hpa = serde_json::from_str(&env.typed(command, "").await.unwrap()).unwrap();
+    let mut hpa = patched(hpa, &json!({"metadata": {"namespace": null}}));
+    let (_, converted, _) = mas(&["convert", "-f", "-"], hpa.to_string().as_bytes()).await;
+    for manifest in [&hpa, &autoscalers(&converted)[0]] {
+        assert_first_run(&replayed(&prometheus, manifest, &["--since=7h"]).await.unwrap(), 61.4);
+    }
+    hpa["metadata"]["name"] = "stuck".into();
+    let outcome = replayed(&prometheus, &hpa, &["--since=7h"]).await.unwrap();
+    assert_eq!(outcome["diagnosis"]["problem"], "Mismatch");
+}
+
+#[tokio::test]
+async fn autoscaler_in_the_cluster_is_a_first_run_only_as_a_dry_run() {
+    let env = TestEnv::new("first-run").await;
+    env.create_workload("Deployment", "web", 8).await;
+    let prometheus = fixed_size(&env.namespace, 8).await;
+    let page = env.directory.join("page.html");
+    let replay = async |mode: &str, target: f64, selection: &str| {
+        let manifest = patched(web(target), &json!({"spec": {"mode": mode}}));
+        env.typed("apply -f -", &manifest.to_string()).await.unwrap();
+        let command = format!(
+            "replay {selection} --since=7h -o json --html={} --prometheus={}",
+            page.display(),
+            prometheus.url()
+        );
+        let (_, output, errors) = as_admin(&env, &command).await;
+        serde_json::from_str::<Value>(&output).expect(&errors)
+    };
+    assert_first_run(&replay("DryRun", RIGHT_TARGET, "web --suggest").await, 150.0);
+
+    let row = &replay("DryRun", RIGHT_TARGET, "mas").await["autoscalers"][0];
+    assert_eq!(row["problem"], "Healthy");
+    assert!((row["cost"]["podHours"].as_f64().unwrap() - 56.0).abs() < 0.1, "{row}");
+    assert!(
+        (35.0..45.0).contains(&row["saving"]["percent"].as_f64().unwrap()),
+        "{row}"
+    );
+    assert_mentions(
+        &fs::read_to_string(&page).unwrap(),
+        &["recorded 8 replicas", "per Ready pod was 150"],
+    );
+
+    let row = &replay("DryRun", 1_000.0, "mas").await["autoscalers"][0];
+    assert_eq!(json!([row["severity"], row["saving"]]), json!(["warning", null]));
+
+    assert_eq!(
+        replay("Active", RIGHT_TARGET, "web").await["diagnosis"]["problem"],
+        "Mismatch"
+    );
+}
