@@ -5,6 +5,7 @@ use std::f64::consts::TAU;
 use std::fs;
 use std::time::Duration;
 
+use acceptance::docs::marked;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use serde_json::{Value, json};
 
@@ -156,4 +157,20 @@ async fn autoscaler_in_the_cluster_is_a_first_run_only_as_a_dry_run() {
         replay("Active", RIGHT_TARGET, "web").await["diagnosis"]["problem"],
         "Mismatch"
     );
+}
+
+#[tokio::test]
+async fn recipes_of_the_guide_find_the_counter_the_target_value_and_a_manifest() {
+    let [names, target, command] = marked("find-target").try_into().unwrap();
+    for replicas in [4, 10] {
+        let prometheus = fixed_size("default", replicas).await;
+        assert_contains(&prometheus.query(&names).await.to_string(), "http_requests_total");
+        let found = prometheus.value(&target).await.unwrap();
+        println!("{replicas} replicas: {found}");
+        assert!((found / RIGHT_TARGET - 1.0).abs() < 0.1, "{found}");
+    }
+    let env = TestEnv::new("first-recipe").await;
+    env.create_workload("Deployment", "web", 0).await;
+    let manifest = env.shell(&command).await;
+    assert_contains(&env.typed("create -f - -o yaml", &manifest).await.unwrap(), "DryRun");
 }
