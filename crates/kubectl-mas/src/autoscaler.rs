@@ -1,12 +1,14 @@
 //! Compiles a `MetricAutoscaler`, an HPA or a `ScaledObject` into the policy and metrics that the operator would use.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
 use autoscaler_api::v1beta1::{self, Spec};
+use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy, Seconds};
-use autoscaler_promql::PlannedQuery;
+use autoscaler_promql::{Pick, PlannedQuery, ProbeContext};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -98,6 +100,25 @@ impl Autoscaler {
         let mut written = triggers.filter_map(|trigger| trigger["metadata"]["query"].as_str());
         !metric.is_a_schedule()
             && (self.kind != SCALED_OBJECT || written.any(|text| query.text().contains(text.trim())))
+    }
+
+    /// Returns the query and the context for a metric's data checks, if it has any.
+    pub(crate) fn probe(&self, metric: &Metric) -> Option<(PlannedQuery, ProbeContext)> {
+        if !metric.spec.is_checked() {
+            return None;
+        }
+        let written = metric.spec.prometheus.as_ref()?;
+        let mut query = metric.query.clone()?;
+        if let Some(labels) = &written.series {
+            query = query.with_pick(Pick(labels.clone()), Duration::ZERO);
+        }
+        let context = ProbeContext {
+            namespace: self.namespace.clone(),
+            interval: self.policy.interval.duration(),
+            reports_long_range: self.spec.membership.is_none() && QueuePart::from_name(metric.name()).is_none(),
+            ..ProbeContext::new(written.query.max_sample_age(query.look_back_seconds()).duration())
+        };
+        Some((query, context))
     }
 
     /// Returns whether a CPU metric has a lower target value than in `other`.

@@ -249,7 +249,9 @@ impl Replayer<'_> {
         let grid = grid.in_phase_with(choice.present.last_change());
         let ranges = Ranges::new(&self.server.archive, &choice.present.namespace, grid);
         let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
-        gatherer.gather(choice, since, *assumed, *suggest).await
+        let (mut timeline, loads) = gatherer.gather(choice, since, *assumed, *suggest).await?;
+        timeline.long_ranges = gather::long_ranges(&self.server.archive, choice.base()).await;
+        Ok((timeline, loads))
     }
 }
 

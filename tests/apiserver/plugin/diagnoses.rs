@@ -5,10 +5,10 @@ use std::cell::Cell;
 use std::f64::consts::TAU;
 use std::time::Duration;
 
-use autoscaler_testkit::prometheus::PrometheusOptions;
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use serde_json::{Value, json};
 
-use super::{hpa, mas, patched, replayed};
+use super::{autoscaler, hpa, mas, patched, replayed};
 use crate::test_env::{TestEnv, assert_contains};
 
 const WEEK: Duration = Duration::from_hours(7 * 24);
@@ -165,4 +165,32 @@ async fn each_autoscaler_gets_its_diagnosis_and_a_change_that_the_api_server_acc
         csv.lines().nth(1).is_some_and(|line| line.starts_with(start)),
         "{csv}{errors}"
     );
+}
+
+#[tokio::test]
+async fn diagnosis_of_late_pods_names_a_range_that_is_much_too_long() {
+    let total = Cell::new(0.0);
+    let requests =
+        |age: Duration| total.replace(total.get() + 60.0 * (30.0 + 90.0 * pulse(age.as_secs_f64() / 60.0, 30.0, 60.0)));
+    let options = PrometheusOptions::default().with_history("requests_total", 240 * MINUTE, MINUTE, requests);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let long = "sum(rate(requests_total[10m]))";
+    let members = json!({"membership": {"profileName": "vernemq"}, "scaleTargetRef": {"kind": "StatefulSet"}});
+    for (query, spec, is_late, has_note) in [
+        (long, json!({}), true, true),
+        (long, members, true, false),
+        (long, json!({"minReplicas": 12}), false, false),
+        ("sum(rate(requests_total[5m]))", json!({}), true, false),
+        ("sum(increase(requests_total[10m])) / 600", json!({}), true, false),
+    ] {
+        let manifest = autoscaler(&json!([{"prometheus": {"query": query}, "target": {"averageValue": 10}}]));
+        let manifest = patched(manifest, &json!({"spec": spec}));
+        let diagnosis = &replayed(&prometheus, &manifest, &["--since=3h"]).await.unwrap()["diagnosis"];
+        let finding = diagnosis["finding"].as_str().unwrap();
+        assert_eq!(
+            [diagnosis["problem"] == "Overloaded", finding.contains("[4m]")],
+            [is_late, has_note],
+            "{manifest}: {finding}"
+        );
+    }
 }

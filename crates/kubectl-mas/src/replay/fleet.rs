@@ -1,5 +1,5 @@
-//! Replays many autoscalers, and keeps one row for each. Prometheus gets one request at a time, while all cores replay
-//! the data that has arrived.
+//! Replays many autoscalers, and keeps one row for each. Prometheus gets one range query at a time, while all cores
+//! replay the data that has arrived.
 
 mod csv;
 mod html;

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use autoscaler_core::queue::NAME as QUEUE;
-use autoscaler_core::{Quantity, TargetKind, WhenMissing, WhenNan};
+use autoscaler_core::{Cause, Quantity, TargetKind, WhenMissing, WhenNan, explain};
 use autoscaler_promql::PlannedQuery;
+use autoscaler_promql::archive::Archive;
 use jiff::SignedDuration;
 use serde_json::Value;
 
@@ -132,6 +133,7 @@ impl<'a> Gatherer<'a> {
             bounds_changed_at: changed_at.map_or(0, |at| grid.whole_steps_in(at.duration_since(grid.time(0)))),
             by_past_requests,
             without_start_up,
+            long_ranges: Vec::new(),
             missing,
         };
         Ok((timeline, loads))
@@ -407,6 +409,22 @@ impl<'a> Gatherer<'a> {
             installation: self.installation,
         }
     }
+}
+
+/// Returns a sentence for each metric of the load whose range is much too long for today's scrape interval.
+pub(super) async fn long_ranges(archive: &Archive, autoscaler: &Autoscaler) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for metric in &autoscaler.metrics {
+        if metric.shows_load()
+            && autoscaler.has_own_query(metric)
+            && let Some((query, context)) = autoscaler.probe(metric)
+        {
+            let causes = archive.inspect(&query, &context).await;
+            let long = causes.iter().find(|cause| matches!(cause, Cause::LongRange(_)));
+            sentences.extend(long.map(|cause| format!("In metric {}, {}.", metric.name(), explain::cause(cause))));
+        }
+    }
+    sentences
 }
 
 /// Returns the load per pod up to which an autoscaler does not scale up, in percent of its target value.

@@ -153,6 +153,8 @@ pub(super) struct Timeline {
     pub(super) by_past_requests: Totals,
     /// For each CPU metric, its totals without the start-up of pods, if any pod started.
     pub(super) without_start_up: Totals,
+    /// A sentence about each range that delays scale-ups needlessly.
+    pub(super) long_ranges: Vec<String>,
     /// Messages about data that is missing or incomplete.
     pub(super) missing: Vec<String>,
 }

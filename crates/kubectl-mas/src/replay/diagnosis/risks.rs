@@ -45,6 +45,11 @@ pub(super) fn find(data: Data<'_>, load: Option<Data<'_>>, is_mismatch: bool) ->
         find(data)
     };
     let mut late = load.and_then(|load| confirmed(late, load));
+    if let Some(late) = &mut late {
+        for sentence in &data.timeline.long_ranges {
+            late.finding = format!("{} {sentence}", late.finding);
+        }
+    }
     let mut flapping = confirmed(flapping, data);
     // With a short window, pods are late because they have just been removed.
     if let Some(flapping) = &mut flapping
