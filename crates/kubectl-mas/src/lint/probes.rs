@@ -1,9 +1,7 @@
 //! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
-use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Cause, explain};
 use autoscaler_promql::archive::Archive;
-use autoscaler_promql::{Pick, ProbeContext};
 
 use super::finding::{Mistake, QUERY, Rule};
 use crate::autoscaler::Autoscaler;
@@ -21,21 +19,10 @@ pub(super) struct Found {
 
 pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Metric) -> Found {
     let mut found = Found::default();
-    let (Some(query), Some(written), true) = (&metric.query, &metric.spec.prometheus, metric.spec.is_checked()) else {
+    let Some((query, context)) = autoscaler.probe(metric) else {
         return found;
     };
-    let query = match &written.series {
-        Some(labels) => query.clone().with_pick(Pick(labels.clone()), std::time::Duration::ZERO),
-        None => query.clone(),
-    };
-    let limit = written.query.max_sample_age(query.look_back_seconds()).duration();
-    let context = ProbeContext {
-        namespace: autoscaler.namespace.clone(),
-        interval: autoscaler.policy.interval.duration(),
-        reports_long_range: autoscaler.spec.membership.is_none() && QueuePart::from_name(metric.name()).is_none(),
-        ..ProbeContext::new(limit)
-    };
-    let limit = explain::span(limit);
+    let limit = explain::span(context.max_sample_age);
     for cause in archive.inspect(&query, &context).await {
         match &cause {
             Cause::StaleSamples { selector } => {
