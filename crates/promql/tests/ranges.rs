@@ -33,11 +33,19 @@ async fn start() -> (Server, Prometheus) {
         }
     }
     let options = options.with_history(r#"begun{job="slow",instance="0"}"#, Duration::ZERO, minutes(1), count);
-    // One of two series, which are scraped every two minutes, has missed its last but one scrape.
+    // One of two series, which are scraped every two minutes, has missed its last but one scrape. Its two parts have
+    // their labels in different orders, or the second would replace the first.
     let options = options
         .with_history(r#"missed{instance="0"}"#, minutes(60), minutes(2), count)
-        .with_history_until(r#"missed{instance="1"}"#, (minutes(60), minutes(4)), minutes(2), count)
-        .with_history(r#"missed{instance="1"}"#, Duration::ZERO, minutes(2), |_| 3600.0);
+        .with_history_until(
+            r#"missed{instance="1",job="a"}"#,
+            (minutes(60), minutes(4)),
+            minutes(2),
+            count,
+        )
+        .with_history(r#"missed{job="a",instance="1"}"#, Duration::ZERO, minutes(2), |_| {
+            3600.0
+        });
     let server = Server::start(options).await.unwrap();
     let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
     (server, client)
