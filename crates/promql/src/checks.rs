@@ -176,7 +176,7 @@ pub async fn before_change<S: Store>(
         }
     };
     let is_total = ranges::is_total(plan, context);
-    // These run concurrently, so that the check of the ranges does not delay a scale-up.
+    // These run concurrently and share one deadline. The first only holds a scale-down.
     let (too_few, mut checked) = join(
         Box::pin(ranges::find_too_few_samples(store, &selectors, is_total, context)),
         check_selectors(store, plan, &selectors, checked, context),

@@ -245,11 +245,15 @@ impl Probe<'_> {
         Some(row("with_rate", &self.by("count", &[], &self.leaf.with_rate()?)))
     }
 
-    /// Returns the probe of the current series that have too few samples.
+    /// Returns the probe of the scrape targets none of whose current series has enough samples.
     pub(crate) fn without_rate_text(&self) -> Option<String> {
         let leaf = self.leaf;
         let range = leaf.range?;
-        let lacking = format!("(({}) unless ({}))", leaf.instant(NOW), leaf.alone().with_rate()?);
+        let lacking = format!(
+            "(({}) unless on (job, instance) ({}))",
+            leaf.instant(NOW),
+            leaf.alone().with_rate()?
+        );
         let intervals = scrape_intervals(&leaf.name(), range, leaf.offset);
         let recent = leaf.alone().function_over_range("count_over_time", range / 2, NOW);
         let rows = [

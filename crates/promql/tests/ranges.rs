@@ -29,6 +29,13 @@ async fn start() -> (Server, Prometheus) {
                 .with_history_until(series(&format!("{job}_late")), (span.0, minutes(2)), step, count)
                 .with_history_until(series(&format!("{job}_ended")), (span.0, minutes(20)), step, count)
                 .with_history_ahead(series("mixed"), span, step, count)
+                .with_history_ahead(series("some_rare"), span, step, count)
+                .with_history_ahead(
+                    series("some_rare").replace('}', r#",code="500"}"#),
+                    span,
+                    minutes(4),
+                    count,
+                )
                 .with_history_ahead(series("up"), span, step, |_| 1.0);
         }
     }
@@ -70,6 +77,7 @@ async fn r41_range_is_blamed_only_if_it_is_too_short_for_its_function() {
         ("sum(rate(slow[90s]))", "Partial ShortRange"),
         (r#"sum(rate(slow[90s])) / count(up{job="slow"})"#, "Partial ShortRange"),
         ("sum(rate(mixed[1m]))", "Partial ShortRange"),
+        ("sum(rate(some_rare[4m]))", "Fresh"),
         ("sum(rate(mixed[2m]))", "Fresh"),
         ("sum(rate(missed[4m]))", "Partial TooFewSamples"),
         (

@@ -220,9 +220,11 @@ impl<'a> Store for Probes<'a> {
     async fn without_rate(&self, scope: &Self::Scope) -> Result<WithoutRate, Failure> {
         let range = self.leaf().range.unwrap_or_default();
         let current = scope.iter().filter(|series| series.instant(self.at).is_some());
+        let with_rate = scope.iter().filter(|series| series.range(self.at, range).len() >= 2);
+        let with_rate: BTreeSet<_> = with_rate.map(|series| target(&series.labels)).collect();
         let mut recent = 0;
         let mut gaps = Vec::new();
-        for series in current.filter(|series| series.range(self.at, range).len() < 2) {
+        for series in current.filter(|series| !with_rate.contains(&target(&series.labels))) {
             recent += u64::from(series.has_sample(self.at, range / 2));
             let samples = series.range(self.at, LOOKBACK_DELTA * 2);
             gaps.extend(samples.windows(2).map(|pair| pair[1].0 - pair[0].0));

@@ -99,7 +99,8 @@ impl Range {
     }
 }
 
-/// The current series of a selector that have too few samples for a rate.
+/// The current series of the scrape targets that have no rate at all. A rare series beside a regular one does not count,
+/// because its gaps say nothing about the scrape interval.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WithoutRate {
     /// The number of them with a sample in the newer half of the range. The others may have ended.

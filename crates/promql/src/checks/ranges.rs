@@ -37,48 +37,60 @@ pub(super) async fn find_too_few_samples<S: Store>(
     is_total: bool,
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
-    let mut other_cause = None;
-    for selected in selectors {
-        let Selected {
-            leaf, scope, current, ..
-        } = selected;
-        let (Some(range), Some(age), Ok(counts)) = (leaf.range, selected.age(), &selected.range) else {
-            continue;
-        };
-        if leaf.rate_function.is_none() || counts.min_samples >= 2 {
-            continue;
-        }
-        // Beside series with many samples, those with one are usually new. Unless they are too many for that, skip the
-        // further probes.
-        let is_narrow = counts.max_samples <= 2;
-        if !is_narrow && !has_slower_series(selected) {
-            continue;
-        }
-        let with_rate = store.series_with_rate(scope).await?;
-        let is_many = |series: u64| series.saturating_mul(10) > current.series;
-        if !is_many(current.series.saturating_sub(with_rate)) || with_rate > 0 && !is_total {
-            continue;
-        }
-        let WithoutRate { recent, interval } = store.without_rate(scope).await?;
-        if let Some(cause) = interval.and_then(|interval| short_range(leaf, interval, context.interval)) {
-            return Ok(Some(cause));
-        }
-        // The counts are those at the newest sample. If two are there, the correction for a delay finds the rate.
-        let has_no_rate = with_rate == 0 && counts.max_samples < 2;
-        // In a range of two scrapes, a series has no rate for one more interval after a failed scrape, although `up` is 1.
-        let has_resumed = is_narrow && interval.is_some() && is_many(recent);
-        let selector = leaf.name();
-        if has_no_rate && age > interval.unwrap_or(range) * 11 / 10 {
-            other_cause = Some(Cause::LateSamples {
-                selector,
-                age,
-                result: None,
-            });
-        } else if has_no_rate || has_resumed {
-            other_cause = Some(Cause::TooFewSamples { selector });
-        }
+    let checks = selectors
+        .iter()
+        .map(|selected| check_selector(store, selected, is_total, context));
+    let causes = try_join_all(checks).await?.into_iter().flatten();
+    Ok(causes.max_by_key(|cause| matches!(cause, Cause::ShortRange { .. })))
+}
+
+async fn check_selector<S: Store>(
+    store: &S,
+    selected: &Selected<'_, S::Scope>,
+    is_total: bool,
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let Selected {
+        leaf, scope, current, ..
+    } = selected;
+    let (Some(range), Some(age), Ok(counts)) = (leaf.range, selected.age(), &selected.range) else {
+        return Ok(None);
+    };
+    if leaf.rate_function.is_none() || counts.min_samples >= 2 {
+        return Ok(None);
     }
-    Ok(other_cause)
+    // Beside series with many samples, those with one are usually new, and need no further probe.
+    let is_narrow = counts.max_samples <= 2;
+    if !is_narrow && !has_slower_series(selected) {
+        return Ok(None);
+    }
+    let with_rate = store.series_with_rate(scope).await?;
+    // A tenth is the default tolerance.
+    let is_many = |series: u64| series.saturating_mul(10) > current.series;
+    let lacks_load = is_total || with_rate == 0;
+    if !lacks_load || !is_many(current.series.saturating_sub(with_rate)) {
+        return Ok(None);
+    }
+
+    let WithoutRate { recent, interval } = store.without_rate(scope).await?;
+    if let Some(cause) = interval.and_then(|interval| short_range(leaf, interval, context.interval)) {
+        return Ok(Some(cause));
+    }
+    // The counts are those at the newest sample. If two are there, the correction for a delay finds the rate.
+    let has_no_rate = with_rate == 0 && counts.max_samples < 2;
+    // A range that is long enough has a sample in its newer half, unless the samples are late.
+    let is_late = age > interval.map_or(range, |_| range / 2);
+    let selector = leaf.name();
+    if has_no_rate && is_late {
+        return Ok(Some(Cause::LateSamples {
+            selector,
+            age,
+            result: None,
+        }));
+    }
+    // In a range of two scrapes, a series has no rate for one more interval after a failed scrape, although `up` is 1.
+    let has_resumed = is_narrow && interval.is_some() && is_many(recent);
+    Ok((has_no_rate || has_resumed).then_some(Cause::TooFewSamples { selector }))
 }
 
 /// Returns whether more series have few samples than have begun or ended in the range, as when a second job is scraped

@@ -105,7 +105,7 @@ impl Origin {
             Self::OwnPods => Some("the target's own pods".to_owned()),
             Self::RecordingRule => Some("a recording rule, which may read the target's own pods".to_owned()),
             Self::DeadJob(job) => Some(format!("the scrape job {job:?}, in which no scrape target is up")),
-            Self::SlowJob(message) => Some(format!("a scrape job for which {message}")),
+            Self::SlowJob(message) => Some(format!("a scrape job that is too slow: {message}")),
         }
     }
 }
