@@ -283,7 +283,8 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
     }
 }
 
-/// The samples are late by three quarters of the range, so a load for two replicas reads like half of one.
+/// The samples are late by three quarters of the range, so a load for two replicas reads like half of one. The
+/// autoscalers are created before the first sample arrives.
 #[tokio::test]
 #[ignore = "needs Prometheus 3: make test-extended"]
 async fn r37_late_samples_do_not_hide_a_doubled_load_at_the_minimum() {
@@ -297,12 +298,6 @@ async fn r37_late_samples_do_not_hide_a_doubled_load_at_the_minimum() {
         Arc::clone(&exporter),
         [("service.name".to_owned(), "web".to_owned())].into(),
     );
-    env.prometheus
-        .wait_for("count(requests_total)", |count| count > 0.0)
-        .await;
-    env.prometheus
-        .wait_for("count(requests_total offset 30s)", |count| count > 0.0)
-        .await;
     let _operator = env.operator().await;
     for (name, range) in [("low", "16s"), ("empty", "12s")] {
         let metric = metric(&format!("sum(rate(requests_total[{range}]))"));

@@ -9,6 +9,7 @@ use std::time::Duration;
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Backoff, Change};
+use autoscaler_promql::QueryPlan;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use jiff::Timestamp;
@@ -262,10 +263,14 @@ impl<'a> Worker<'a> {
             query: metric.query.clone(),
             interval: spec.interval,
         };
+        // Before a new workload's first samples arrive, a lookup would miss that they are late.
+        let awaits_samples = metric.query.plan().is_ok_and(QueryPlan::has_rate)
+            && !self.autoscaler.had_value.contains(&metric.query.shared_text());
         // An autoscaler that looks nothing up still follows the others with its query, to share their request.
         let may_look_up = metric.checks.is_checked
             && metric.checks.per_pod.is_none()
             && metric.query.plan().is_ok()
+            && !awaits_samples
             && outcome != EvaluationOutcome::Inert;
         let is_asleep = memory.history.sleep.is_asleep();
         Some(self.context.phases.timing(timed, is_asleep, may_look_up))

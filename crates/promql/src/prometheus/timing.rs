@@ -112,7 +112,9 @@ fn low_rate_text(leaf: &Leaf) -> Option<String> {
     let range = leaf.range.filter(|range| is_fill_looked_at(*range))?;
     let times = leaf.function_of("timestamp", SignedDuration::ZERO);
     let samples = leaf.function_over_range("count_over_time", range, range);
-    let late = format!("time() - max({times}) > 1.5 * {} / max({samples})", range.as_secs_f64());
+    // New series have too few earlier samples to show their interval, but a usable range has at least two.
+    let samples = format!("(max({samples}) > 2 or vector(2.5))");
+    let late = format!("time() - max({times}) > 1.5 * {} / {samples}", range.as_secs_f64());
     let without_rate = format!("count({}) unless count({with_rate})", leaf.instant(range));
     let current = leaf.instant(SignedDuration::ZERO);
     Some(row(
