@@ -244,11 +244,14 @@ impl RangeAdvice {
 }
 
 impl Cause {
-    /// Returns whether a range has too few samples, so that an empty result does not mean that series are absent (R41).
-    pub(crate) const fn lacks_samples(&self) -> bool {
+    /// Returns whether a range may have too few samples, so that an empty result does not show absent series (R41).
+    pub(crate) const fn may_lack_samples(&self) -> bool {
         matches!(
             self,
-            Self::TooFewSamples { .. } | Self::ShortRange { .. } | Self::LateSamples { result: None, .. }
+            Self::TooFewSamples { .. }
+                | Self::ShortRange { .. }
+                | Self::LateSamples { result: None, .. }
+                | Self::ProbeFailed(_)
         )
     }
 

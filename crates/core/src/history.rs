@@ -60,7 +60,7 @@ pub struct History {
     /// status field.
     pub estimated_since: BTreeMap<String, Timestamp>,
     /// Whether the next result is probably too low, and needs a probe even if it recommends no change. A decision sets
-    /// this if it has corrected for late samples, and the caller may if it has seen late or too few. It is not stored.
+    /// this if it has corrected for late samples, and the caller if samples are late or too few. It is not stored.
     pub has_late_samples: bool,
     /// The scale-to-zero state. It is stored in a separate status field.
     pub sleep: Sleep,

@@ -83,7 +83,7 @@ impl QueuePolicy {
         let is_own = |it: &&Finding| it.is_about(NAME) || QueuePart::ALL.iter().any(|part| it.is_about(part.name()));
         let causes = || details.findings.iter().filter(is_own).map(|finding| &finding.cause);
         // A range with too few samples gives no result however many jobs there are (R41).
-        let has_samples = !causes().any(Cause::lacks_samples);
+        let has_samples = !causes().any(Cause::may_lack_samples);
         let is_missing = has_samples && matches!(reading, Reading::Missing { .. });
         let is_nan = has_samples && matches!(reading, Reading::NotANumber { .. });
         let mut value = match name {

@@ -57,7 +57,7 @@ pub(crate) struct Autoscaler {
     pub memory: Memory,
     /// The queries of the spec that have returned a value.
     pub had_value: Vec<Arc<str>>,
-    /// The results that a lack of samples could have caused, but did not (R41).
+    /// The query results whose rates had enough samples at their last check (R41).
     pub checked_results: Vec<CheckedResult>,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
@@ -85,8 +85,14 @@ pub(crate) struct Autoscaler {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct CheckedResult {
     pub query: Arc<str>,
-    /// Whether the result was above 0, or `None` if it had no value.
-    pub has_load: Option<bool>,
+    pub kind: ResultKind,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum ResultKind {
+    Empty,
+    Zero,
+    Positive,
 }
 
 impl Autoscaler {

@@ -233,8 +233,9 @@ impl Pipeline<'_> {
 
     /// Returns the load that a reading represents, and the reading's role in the decision.
     fn load_of(&mut self, metric: &MetricPolicy, reading: &Reading) -> (Option<Quantity>, Part) {
-        let lacks_samples = |finding: &Finding| finding.is_about(&metric.name) && finding.cause.lacks_samples();
-        let is_absent = matches!(reading, Reading::Missing { .. }) && !self.details.findings.iter().any(lacks_samples);
+        let may_lack_samples = |finding: &Finding| finding.is_about(&metric.name) && finding.cause.may_lack_samples();
+        let is_absent =
+            matches!(reading, Reading::Missing { .. }) && !self.details.findings.iter().any(may_lack_samples);
         if is_absent && metric.when_missing == WhenMissing::Ignore {
             self.history.not_fresh_since.remove(&metric.name);
             return (None, Part::Ignored);

@@ -3,6 +3,7 @@
 //! Such a rate makes its query return nothing, NaN or a default value. A healthy, idle workload can have the same result
 //! for days, so each result is checked when it appears, and again only if it matters.
 
+use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Failure, Finding, Quantity, Reading};
 use autoscaler_promql::QueryPlan;
 use futures::future::join_all;
@@ -12,7 +13,7 @@ use super::observe::Seen;
 use super::probe::probe_context;
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::QueryMetric;
-use crate::autoscaler::{Autoscaler, CheckedResult};
+use crate::autoscaler::{Autoscaler, CheckedResult, ResultKind};
 use crate::context::Context;
 
 /// The outcome of the check of one query.
@@ -40,7 +41,11 @@ pub(crate) fn find_due<'a>(
         }
         let result = CheckedResult {
             query: metric.query.shared_text(),
-            has_load: reading.value().map(|value| value > Quantity::ZERO),
+            kind: match reading.value() {
+                None => ResultKind::Empty,
+                Some(value) if value > Quantity::ZERO => ResultKind::Positive,
+                Some(_) => ResultKind::Zero,
+            },
         };
         if known.contains(&result) && !must_repeat {
             checked.push(result);
@@ -104,7 +109,9 @@ pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Au
     let findings = &mut seen.details.findings;
     for RateCheck { metric, result, found } in checks {
         let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
+        let is_empty = result.kind == ResultKind::Empty;
         match found {
+            Err(failure) if is_empty && !is_cap => findings.push(Finding::new(metric, Cause::ProbeFailed(failure))),
             // The next evaluation tries again.
             Err(_) => {}
             Ok(None) => autoscaler.checked_results.push(result),
@@ -115,10 +122,13 @@ pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Au
             }
             Ok(Some(_)) if is_cap => {}
             // Request the full probe, which holds or corrects a number.
-            Ok(Some(_)) if result.has_load.is_some() => autoscaler.memory.history.has_late_samples = true,
+            Ok(Some(_)) if !is_empty => autoscaler.memory.history.has_late_samples = true,
             Ok(Some(cause)) => {
                 // Earlier findings only guess why the result is empty.
-                findings.retain(|finding| !matches!(finding.cause, Cause::SeriesEnded | Cause::NoReadyPod));
+                let is_guess = |finding: &Finding| matches!(finding.cause, Cause::SeriesEnded | Cause::NoReadyPod);
+                // The first decision has attributed the findings about a queue's queries to the queue.
+                let name = QueuePart::from_name(&metric).map_or(metric.as_str(), |_| queue::NAME);
+                findings.retain(|finding| !(finding.is_about(name) && is_guess(finding)));
                 findings.push(Finding::new(metric, cause));
             }
         }

@@ -122,7 +122,7 @@ fn per_pod_metric_reports_how_many_pods_were_measured() {
 
 #[test]
 fn message_about_blocking_metrics_omits_the_other_metrics() {
-    let blocks = step(Reading::TooMany { series: 2, pod: None }, BLOCKS, None);
+    let blocks = step(Reading::Missing { source_proven: false }, BLOCKS, None);
     let (down_text, blocks_text) = (metric(&down()), metric(&blocks));
     let of = |metrics: Vec<MetricStep>| {
         let trail = trail_with(down(), vec![]);
