@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use autoscaler_api::v1beta1::Spec;
-use autoscaler_core::WhenMissing;
+use autoscaler_core::{RangeAdvice, WhenMissing};
 use autoscaler_promql::plan::{Fix, Pitfall};
 use autoscaler_promql::{PlanError, PlannedQuery, QueryPlan};
 use jiff::SignedDuration;
@@ -83,10 +83,9 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
 }
 
 fn advised_range(scrape_interval: Option<SignedDuration>) -> Duration {
-    let range = scrape_interval
-        .unwrap_or(USUAL_SCRAPE_INTERVAL)
-        .saturating_mul(SCRAPES_IN_A_RANGE);
-    range.unsigned_abs().max(Duration::from_secs(1))
+    let scrape_interval = scrape_interval.unwrap_or(USUAL_SCRAPE_INTERVAL);
+    let advice = RangeAdvice::new(SignedDuration::ZERO, scrape_interval, SignedDuration::ZERO);
+    advice.advised.unsigned_abs()
 }
 
 /// Reports a range of fewer than four scrapes. It is an error only if its function can never rely on enough samples.
@@ -99,7 +98,7 @@ fn short_range(query: &PlannedQuery, facts: &Facts, known: Option<SignedDuration
         format!("a range of {range:#} holds too few samples, so the query may return nothing")
     } else {
         let range = leaves.iter().filter_map(|leaf| leaf.range).min()?;
-        if known.is_none() || range.unsigned_abs() >= advised {
+        if known.is_none() || range >= interval.saturating_mul(SCRAPES_IN_A_RANGE) {
             return None;
         }
         format!("a range of {range:#} covers fewer than four scrapes, so a failed or late scrape can lower the result")
