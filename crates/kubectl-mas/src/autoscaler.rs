@@ -123,12 +123,12 @@ impl Autoscaler {
 
     /// Returns whether a CPU metric has a lower target value than in `other`.
     pub(crate) fn has_lower_cpu_target(&self, other: &Self) -> bool {
-        self.metrics.iter().zip(&other.metrics).any(|(own, other)| {
-            let targets = own.policy.target.zip(other.policy.target);
-            own.is_cpu()
-                && other.is_cpu()
-                && targets.is_some_and(|(own, other)| own.kind() == other.kind() && own.amount() < other.amount())
-        })
+        let cpu_targets = |autoscaler: &Self| -> Vec<_> {
+            let cpu = autoscaler.metrics.iter().filter(|metric| metric.is_cpu());
+            cpu.filter_map(|metric| metric.policy.target).collect()
+        };
+        let mut pairs = cpu_targets(self).into_iter().zip(cpu_targets(other));
+        pairs.any(|(own, other)| own.kind() == other.kind() && own.amount() < other.amount())
     }
 
     /// Returns the time of the operator's last replica change, if the history in the status has one.

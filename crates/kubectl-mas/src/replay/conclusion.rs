@@ -72,12 +72,16 @@ pub(super) fn first_run_notes(outcome: &Outcome) -> Vec<String> {
         Some(changed) => ("the changed autoscaler", changed),
         None => ("this autoscaler", &outcome.present),
     };
+    let adds_idle_cpu = first_run.scales_on_cpu && run.score.pod_hours > recorded.pod_hours;
     let mut notes = vec![format!(
         "compared with the recorded {}, {subject} {}{}",
         first_run.recorded_replicas(),
-        against(&run.score, recorded, false),
+        against(&run.score, recorded, adds_idle_cpu),
         doubt(outcome)
     )];
+    if adds_idle_cpu {
+        notes.push(IDLE_CPU.to_owned());
+    }
     notes.extend(first_run.highest_loads.iter().map(HighestLoad::describe));
     if outcome.diagnosis.problem != Problem::UntestedTarget {
         notes.extend(first_run.warning().map(|warning| format!("warning: {warning}")));

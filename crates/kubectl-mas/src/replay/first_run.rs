@@ -24,6 +24,8 @@ pub(super) struct FirstRun {
     fewest_recorded_replicas: u32,
     most_recorded_replicas: u32,
     pub(super) highest_loads: Vec<HighestLoad>,
+    #[serde(skip)]
+    pub(super) scales_on_cpu: bool,
 }
 
 /// A metric's highest recorded load per Ready pod, in the unit of its target value.
@@ -59,6 +61,7 @@ impl FirstRun {
         Some(Self {
             fewest_recorded_replicas: replicas.clone().min()?,
             most_recorded_replicas: replicas.max()?,
+            scales_on_cpu: choice.base().metrics.iter().any(Metric::is_cpu),
             highest_loads: metrics
                 .filter_map(|it| HighestLoad::new(it, loads.get(it.name())?, timeline))
                 .collect(),

@@ -418,6 +418,7 @@ pub(super) async fn long_ranges(archive: &Archive, autoscaler: &Autoscaler) -> V
         if metric.shows_load()
             && autoscaler.has_own_query(metric)
             && let Some((query, context)) = autoscaler.probe(metric)
+            && query.plan().is_ok_and(autoscaler_promql::QueryPlan::has_rate)
         {
             let causes = archive.inspect(&query, &context).await;
             let long = causes.iter().find(|cause| matches!(cause, Cause::LongRange(_)));

@@ -134,7 +134,10 @@ impl Outcome {
             .map(|it| &it.replica_counts);
         let first_run = FirstRun::new(choice, timeline, &with_totals(last, &timeline.without_start_up));
         // Keep a match, because an autoscaler that has stayed at a bound also leaves a record without changes.
-        trust.take_if(|trust| first_run.is_some() && !trust.trusted);
+        let has_never_run = first_run.is_some() && trust.as_ref().is_none_or(|trust| !trust.trusted);
+        if has_never_run {
+            trust = None;
+        }
         let mut seen = HashSet::new();
         missing.retain(|message| seen.insert(message.clone()));
 
@@ -145,7 +148,7 @@ impl Outcome {
             present_loads: &loads[0],
             timeline,
             needs: &needs,
-            record: trust.as_ref().and(record),
+            record: if has_never_run { None } else { record },
             present: &present.replica_counts,
         };
         let own = Data {
