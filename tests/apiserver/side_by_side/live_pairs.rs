@@ -158,30 +158,28 @@ fn target(name: &str) -> Value {
     json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": name})
 }
 
-/// Returns a control plane whose pods become Ready and whose HPA controller reconciles every second.
-async fn plane() -> &'static ControlPlane {
-    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
-    let start = || async {
-        let options = PlaneOptions::default()
-            .with_ready_pods()
-            .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=1s");
-        let plane = ControlPlane::start(options).await.unwrap();
-        install(&plane).await;
-        plane
-    };
-    PLANE.get_or_init(start).await
+/// Starts a control plane whose pods become Ready and whose HPA controller reconciles every second.
+async fn start_plane() -> ControlPlane {
+    let options = PlaneOptions::default()
+        .with_ready_pods()
+        .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=1s");
+    let plane = ControlPlane::start(options).await.unwrap();
+    install(&plane).await;
+    plane
 }
 
 /// The running Deployments of all pairs, and the metrics API that the HPA reads.
 struct LivePairs {
+    pairs: &'static [Pair],
     env: TestEnv,
     metrics: MetricsApi,
     deployments: Api<Deployment>,
 }
 
 impl LivePairs {
-    async fn start() -> Self {
-        let plane = plane().await;
+    /// Starts the pairs on a control plane of their own, because it can have only one metrics API.
+    async fn start(plane: &'static OnceCell<ControlPlane>, pairs: &'static [Pair]) -> Self {
+        let plane = plane.get_or_init(start_plane).await;
         let env = TestEnv::on(plane, "twins").await;
         let exporter = Arc::clone(&env.exporter);
         let metrics = MetricsApi::start(plane, move |asked| match exporter.value(&asked.metric) {
@@ -189,11 +187,12 @@ impl LivePairs {
             None => Answer::Values(Vec::new()),
         });
         let live = Self {
+            pairs,
             metrics: metrics.await.unwrap(),
             deployments: Api::namespaced(env.client.clone(), &env.namespace),
             env,
         };
-        for pair in &PAIRS {
+        for pair in pairs {
             live.env.exporter.set(&pair.series(), 100.0);
             live.env.workload("Deployment", &pair.deployment("hpa"), 1).await;
             live.env.workload("Deployment", &pair.deployment("ours"), 1).await;
@@ -215,7 +214,7 @@ impl LivePairs {
     /// Counts the evaluations of each side of each pair.
     fn evaluations(&self) -> Vec<usize> {
         let queries = self.env.proxy.queries();
-        let evaluations = PAIRS.iter().flat_map(|pair| {
+        let evaluations = self.pairs.iter().flat_map(|pair| {
             let (series, query) = (pair.series(), pair.query(&self.env));
             let hpa = self.metrics.count(|served| served.asked.metric == series);
             let ours = queries.iter().filter(|sent| **sent == query).count();
@@ -291,7 +290,8 @@ impl fmt::Display for End {
 
 /// Runs all phases.
 pub(crate) async fn run(seed: u64) -> Vec<End> {
-    let live = LivePairs::start().await;
+    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
+    let live = LivePairs::start(&PLANE, &PAIRS).await;
     let _operator = live.env.operator().await;
     for pair in &PAIRS {
         live.env.create(&pair.hpa(&live.env).to_string()).await;
@@ -318,4 +318,39 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
         }));
     }
     ends
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Kubernetes 1.36: make test-side-by-side"]
+async fn r13_scale_up_window_ignores_a_spike_although_a_second_metric_has_no_series() {
+    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
+    static PAIR: Pair = Pair {
+        name: "spike",
+        value: false,
+        behavior: r#"{"scaleUp": {"stabilizationWindowSeconds": 3600}}"#,
+    };
+    let live = LivePairs::start(&PLANE, std::slice::from_ref(&PAIR)).await;
+    let env = &live.env;
+    let _operator = env.operator().await;
+    let mut objects = [PAIR.hpa(env), PAIR.autoscaler(env)];
+    for object in &mut objects {
+        let metrics = object["spec"]["metrics"].as_array_mut().unwrap();
+        let second = metrics[0].to_string().replace(&PAIR.series(), "no_series");
+        metrics.push(serde_json::from_str(&second.replace("load", "second")).unwrap());
+        env.plane.apply(&object.to_string()).await.unwrap();
+    }
+    for load in [100.0, 400.0] {
+        env.exporter.set(&PAIR.series(), load);
+        let scraped = format!("{} == {load}", PAIR.query(env));
+        env.prometheus.wait_for(&scraped, |_| true).await;
+        let sizes = live.settled().await;
+        println!("a scale-up window and a metric without series, at {load}: {sizes:?}");
+        assert!(sizes.values().all(|size| *size == 1), "{sizes:?}");
+    }
+    // Both follow a load that outlasts the window.
+    for (object, side) in objects.iter_mut().zip(["hpa", "ours"]) {
+        object["spec"]["behavior"]["scaleUp"]["stabilizationWindowSeconds"] = json!(5);
+        env.plane.apply(&object.to_string()).await.unwrap();
+        env.wait_wanted("Deployment", &PAIR.deployment(side), 4).await;
+    }
 }

@@ -99,6 +99,9 @@ impl<'a> Model<'a> {
         let lasts = self.lasts(&blocking, evaluation.at);
         match proposed {
             Proposed::Nothing(readable) => {
+                if self.has(Difference::GapsAreRemembered) && readable.is_some() {
+                    self.ups.push((spec, evaluation.at));
+                }
                 if self.has(Difference::GapsAreRemembered) && lasts {
                     self.downs.push((spec, evaluation.at));
                 } else if self.has(Difference::GapsAreRemembered) && blocking.contains(&true) {
@@ -109,7 +112,7 @@ impl<'a> Model<'a> {
             Proposed::Count { count, blocked } => {
                 let is_forgiven = blocked && !lasts && count <= spec && self.has(Difference::GapsAreRemembered);
                 let remembered = self.downs.len();
-                let size = self.normalize(count.max(0), blocked, spec, base, evaluation.at);
+                let size = self.normalize(count.max(0), spec, base, evaluation.at);
                 if is_forgiven {
                     self.downs.truncate(remembered);
                     self.extend_recommendation(Some(count), evaluation.at);
@@ -174,7 +177,7 @@ impl<'a> Model<'a> {
         }
     }
 
-    fn normalize(&mut self, wanted: i64, blocked: bool, spec: i64, base: i64, at: Timestamp) -> i64 {
+    fn normalize(&mut self, wanted: i64, spec: i64, base: i64, at: Timestamp) -> i64 {
         let (min, max) = (i64::from(self.case.min), i64::from(self.case.max));
         if self.case.behavior.is_none() && !self.has(Difference::OnePath) {
             let stabilized = self.highest(at, true).map_or(wanted, |high| high.max(wanted));
@@ -185,9 +188,7 @@ impl<'a> Model<'a> {
         let down = self.highest(at, false).map_or(wanted, |high| high.max(wanted));
         let stabilized = base.max(up).min(down);
         self.downs.push((wanted, at));
-        if !blocked || wanted > spec || !self.has(Difference::GapsAreRemembered) {
-            self.ups.push((wanted, at));
-        }
+        self.ups.push((wanted, at));
         let limited = match stabilized.cmp(&base) {
             std::cmp::Ordering::Greater => stabilized.min(self.scale_up_limit(base, at).max(base)),
             std::cmp::Ordering::Less => stabilized.max(self.scale_down_limit(base, at).min(base)),

@@ -106,7 +106,8 @@ impl Pipeline<'_> {
                 shrink.record(proposal, self.now, self.policy.scale_down.window);
             }
         }
-        if may_scale_down || wanted > self.current {
+        // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
+        if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
             self.history
                 .growth
                 .record(wanted, self.now, self.policy.scale_up.window);

@@ -1,12 +1,11 @@
 //! Tests R16: an interrupted operator never makes a larger change, or scales down earlier, than an uninterrupted one.
 //!
-//! The tests interrupt at every evaluation and write, with any downtime, and with late or lost writes. Three cases are
+//! The tests interrupt at every evaluation and write, with any downtime, and with late or lost writes. Two cases are
 //! excluded:
 //!
 //! - Cooldowns and rate policies after several unrecorded changes, because the operator detects only their sum (R15).
 //!   Stabilization windows are still checked then.
 //! - The time after a fallback that the operator missed.
-//! - Scale-ups while the scale-up window lacks a recommendation, which is the exception that R16 describes.
 
 use autoscaler_core::decision::Basis;
 use autoscaler_core::{Direction, LimitCause, Policy, Reading, Replicas};
@@ -117,7 +116,7 @@ fn check(policy: &Policy, evaluation: &Evaluation) -> Result<(), TestCaseError> 
         "the operator scaled down earlier than the reference {}",
         context()
     );
-    let is_scale_down = desired < decision.current && evaluation.missed == Missed::ScaleUp;
+    let is_scale_down = desired < decision.current && evaluation.missed == Missed::Fallback;
     if evaluation.missed == Missed::Nothing || is_scale_down {
         prop_assert!(
             expected.allows(desired),

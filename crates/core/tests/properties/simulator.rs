@@ -49,9 +49,8 @@ pub(super) const CRASH_POINTS: [Crash; 6] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Missed {
     Nothing,
-    /// The operator missed a recommendation to scale up: that of a fallback, or of a metric that waited too long for
-    /// new replicas while another metric was unusable.
-    ScaleUp,
+    /// The operator missed that the fallback was active, which would have recommended a scale-up.
+    Fallback,
     /// The operator missed two or more replica changes, and knows only their sum.
     Changes,
     /// The operator missed the end of a fallback, which would have restarted the window and the cooldown.
@@ -112,8 +111,6 @@ pub(super) struct Simulator {
     dated: Option<Timestamp>,
     /// The last evaluation of a metric failure that was seen while the history was uncertain.
     uncertain_failure: Option<Timestamp>,
-    /// The time until which the scale-up window lacks a recommendation that the reference has.
-    window_incomplete_until: Timestamp,
     /// Whether any leader started with a known data gap in its history.
     knew_a_gap: bool,
     /// Whether the last accepted status arrived late. `late_loads` counts the leaders that loaded such a status.
@@ -165,7 +162,6 @@ impl Simulator {
             began: None,
             dated: None,
             uncertain_failure: None,
-            window_incomplete_until: Timestamp::MIN,
             knew_a_gap: false,
             is_late: false,
             late_loads: 0,
@@ -196,7 +192,7 @@ impl Simulator {
         }
         let decision = decide(&self.policy, &seen, &history, self.now);
         if falls_back(&expected.decision) && !falls_back(&decision) {
-            self.missed = self.missed.max(Missed::ScaleUp);
+            self.missed = self.missed.max(Missed::Fallback);
         }
         if has_just_begun(&expected.decision) && !has_just_begun(&decision) {
             self.missed = Missed::Recovery;
@@ -207,15 +203,6 @@ impl Simulator {
         if is_blocked && (continues || history.uncertain_since.is_some()) {
             self.uncertain_failure = Some(self.now);
         }
-        let waits_longer = self.dated.is_some() && waiting_metrics(&decision) > waiting_metrics(&expected.decision);
-        if is_blocked && waits_longer {
-            self.window_incomplete_until = self.now + self.policy.scale_up.window.duration();
-        }
-        let missed = if self.now < self.window_incomplete_until {
-            self.missed.max(Missed::ScaleUp)
-        } else {
-            self.missed
-        };
         self.write(&mut history, &decision, tick, crash);
         if crash.is_none() {
             self.operator = Some(history);
@@ -227,7 +214,7 @@ impl Simulator {
         Some(Evaluation {
             decision,
             expected,
-            missed,
+            missed: self.missed,
             recovered: ago(self.recovered),
             began: ago(self.began),
             dated: ago(self.dated),
@@ -327,11 +314,6 @@ impl Simulator {
         };
         History::resume(stored, continuity, now, allowed_skew(self.policy.interval))
     }
-}
-
-/// Returns the number of metrics that wait for new replicas.
-fn waiting_metrics(decision: &Decision) -> usize {
-    decision.metrics().filter(|step| step.awaits_replicas()).count()
 }
 
 /// Returns whether the decision applies a fallback.

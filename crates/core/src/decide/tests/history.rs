@@ -142,7 +142,7 @@ fn r14_failed_query_does_not_delay_a_later_scale_up() {
 }
 
 #[test]
-fn r14_scale_up_window_records_only_scale_ups_while_another_metric_fails() {
+fn r13_scale_up_window_applies_while_another_metric_fails() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
     policy.metrics.push(metric("other", TargetKind::AverageValue, "100"));
@@ -156,11 +156,9 @@ fn r14_scale_up_window_records_only_scale_ups_while_another_metric_fails() {
         decision.desired.get()
     };
     assert_eq!(count(3, "300", 0), 3);
-    assert_eq!(count(3, "600", 15), 6);
-    assert_eq!(
-        (count(6, "900", 30), count(6, "900", 74), count(6, "900", 75)),
-        (6, 6, 9)
-    );
+    assert_eq!([15, 59].map(|second| count(3, "600", second)), [3, 3]);
+    assert_eq!(count(3, "100", 75), 3);
+    assert_eq!([90, 134, 135].map(|second| count(3, "600", second)), [3, 3, 6]);
 }
 
 #[test]
