@@ -82,6 +82,36 @@ async fn r32_metrics_go_on_scaling_while_a_time_zone_or_a_time_is_wrong() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r32_typo_lets_neither_a_metric_nor_a_cap_scale_down_below_the_schedules_minimum() {
+    let env = TestEnv::new("schedule-kept").await;
+    env.set_load(200.0).await;
+    let operator = env.operator().await;
+    for (name, zone, date) in [
+        ("zone", "Asia/Katmandoo", "2020-01-01"),
+        ("date", "Asia/Kathmandu", "2020-1-1"),
+    ] {
+        let mut office = schedule("office", "minReplicas", 8, 0);
+        office["except"] = json!([date]);
+        let fields = json!({
+            "metrics": [{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}],
+            "maxReplicasFrom": {"query": format!("{} / 200", env.load())},
+            "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}},
+            "timeZone": zone, "schedules": [office],
+        });
+        env.workload("Deployment", name, 10).await;
+        env.create(&env.beta("Deployment", name, fields)).await;
+        env.wait_wanted("Deployment", name, 8).await;
+        env.wait_summary_mentions(name, &["holding at 8", "SchedulesValid"])
+            .await;
+        operator.wait_evaluations(4).await;
+        assert_eq!(env.replicas("Deployment", name).await, 8);
+        env.edit(name, json!({"spec": {"schedules": null}})).await;
+        env.wait_wanted("Deployment", name, 1).await;
+    }
+}
+
+#[tokio::test]
 async fn r32_api_server_rejects_schedules_whose_replica_counts_cannot_work() {
     let env = TestEnv::new("schedule-admission").await;
     let with = |schedule: Value| json!({"timeZone": "UTC", "schedules": [schedule]});

@@ -76,6 +76,7 @@ pub fn decide_with(
     if pipeline.base > max {
         return pipeline.scale_down_to_schedule(max);
     }
+    let wanted = pipeline.keep_malformed_minimum(wanted);
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.update_idle_timer();
     // Request a probe if a data check held the replica count at the previous evaluation. Otherwise an unprobed reading

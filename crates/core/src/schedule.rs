@@ -17,6 +17,8 @@ pub struct Schedules {
     lead: SignedDuration,
     /// The bound that applies while no minimum does, for a target that only the schedules can wake.
     otherwise: Option<(BoundKind, Replicas)>,
+    /// The largest minimum of the malformed schedules, which `list` lacks.
+    malformed_minimum: Option<Replicas>,
 }
 
 /// A minimum, a maximum or both, and the periods in which they apply.
@@ -87,8 +89,8 @@ pub struct ScheduledBound {
     pub overridden_from: Option<Timestamp>,
     /// The time zone of the schedules.
     pub zone: TimeZone,
-    /// Whether the bound applies only because no scheduled minimum does, and no metric can wake the target. It lasts
-    /// until the next minimum starts, or until `Timestamp::MAX`.
+    /// Whether the bound stands in for a malformed schedule, or applies only because no scheduled minimum does and no
+    /// metric can wake the target. It lasts until the next minimum starts, or until `Timestamp::MAX`.
     pub is_implied: bool,
 }
 
@@ -111,8 +113,10 @@ pub struct Scheduled {
     pub next: Option<ScheduledBound>,
     /// Whether any recurring schedule has a maximum of 0.
     has_recurring_zero: bool,
-    /// The implied minimum of [`Schedules::otherwise_one`], even while another minimum applies.
+    /// The minimum of one replica that applies while a schedule is malformed, if only schedules can wake the target.
     pub(crate) while_malformed: Option<ScheduledBound>,
+    /// The largest minimum of the malformed schedules. It only limits a scale-down.
+    pub(crate) malformed_minimum: Option<ScheduledBound>,
 }
 
 impl Schedule {
@@ -135,6 +139,7 @@ impl Schedules {
             list,
             lead,
             otherwise: None,
+            malformed_minimum: None,
         }
     }
 
@@ -151,6 +156,16 @@ impl Schedules {
     pub fn otherwise_one(self) -> Self {
         let otherwise = Some((BoundKind::Minimum, Replicas::new(1)));
         Self { otherwise, ..self }
+    }
+
+    /// Returns these schedules with the largest minimum of the malformed ones. Its times are unknown, so it always limits
+    /// a scale-down, and never causes a scale-up.
+    #[must_use]
+    pub fn with_malformed_minimum(self, malformed_minimum: Option<Replicas>) -> Self {
+        Self {
+            malformed_minimum,
+            ..self
+        }
     }
 
     /// Returns the bounds that apply at `now`, and the next one.
@@ -204,6 +219,10 @@ impl Schedules {
                 scheduled.active.push(implied);
             }
         }
+        scheduled.malformed_minimum = self.malformed_minimum.map(|replicas| ScheduledBound {
+            is_implied: true,
+            ..self.bound("", (BoundKind::Minimum, replicas), (Timestamp::MIN, Timestamp::MAX))
+        });
         scheduled.next = upcoming.into_iter().min_by_key(|next| next.from);
         scheduled
     }

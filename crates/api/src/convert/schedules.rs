@@ -1,7 +1,7 @@
 //! Converts `spec.schedules`, `spec.timeZone` and `spec.forecast` to the types of the core.
 //!
 //! A wrong replica count makes the spec invalid. A wrong time or time zone only disables the schedules that it affects,
-//! because the metrics must go on scaling (R32).
+//! because the metrics must go on scaling. Their minimums still limit a scale-down (R32).
 
 use autoscaler_core::Replicas;
 use autoscaler_core::forecast::Horizon;
@@ -44,16 +44,21 @@ impl Calendar {
     pub fn new(spec: &v1beta1::Spec) -> Self {
         let (mut list, mut errors) = (Vec::new(), Vec::new());
         let zone = time_zone(spec).map_err(|error| errors.push(error)).ok();
+        let mut malformed_minimum = None;
         for (index, written) in spec.schedules.iter().enumerate() {
-            let Some(zone) = &zone else { break };
             let [min, max] = [written.min_replicas, written.max_replicas].map(|count| count.map(Replicas::from));
-            match periods(written, zone) {
-                Ok(periods) => list.push(Schedule::new(&written.name, min, max, periods)),
-                Err((field, why)) => errors.push(SpecError::new(
+            match zone.as_ref().map(|zone| periods(written, zone)) {
+                Some(Ok(periods)) => {
+                    list.push(Schedule::new(&written.name, min, max, periods));
+                    continue;
+                }
+                Some(Err((field, why))) => errors.push(SpecError::new(
                     format!("spec.schedules[{index}].{field}"),
                     format!("{why}; schedule {} is ignored", written.name),
                 )),
+                None => {}
             }
+            malformed_minimum = malformed_minimum.max(min);
         }
         let seconds = spec.forecast.as_ref().map(|forecast| forecast.ready_after_seconds);
         let ready_after = seconds.map(|seconds| SignedDuration::from_secs(seconds.into()));
@@ -68,7 +73,7 @@ impl Calendar {
             };
         }
         Self {
-            schedules,
+            schedules: schedules.with_malformed_minimum(malformed_minimum),
             errors,
             ineffective: ineffective(spec),
             zone,

@@ -52,6 +52,27 @@ impl Pipeline<'_> {
         })
     }
 
+    /// Stops a scale-down at the minimum of a malformed schedule, because that schedule might apply now (R32).
+    pub(super) fn keep_malformed_minimum(&mut self, wanted: Replicas) -> Replicas {
+        let scheduled = &self.details.scheduled;
+        let Some(mut bound) = scheduled.malformed_minimum.clone() else {
+            return wanted;
+        };
+        let kept = bound.replicas.min(self.base);
+        let bounds = self.policy.bounds;
+        if kept <= wanted.max(bounds.lowest()).max(scheduled.minimum_replicas(bounds)) {
+            return wanted;
+        }
+        bound.replicas = kept;
+        self.trail.findings.push(Finding {
+            metric: None,
+            cause: Cause::Schedule(bound),
+            since: None,
+            limit: Some(Rescale { from: wanted, to: kept }),
+        });
+        kept
+    }
+
     /// Returns the recommendation if only schedules set the count. It is 0, so that the count falls to the minimum that
     /// applies now. But a malformed schedule might ask for the current count (R32).
     pub(super) fn propose_without_metrics(&mut self) -> Replicas {

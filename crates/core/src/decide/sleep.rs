@@ -102,7 +102,9 @@ impl Pipeline<'_> {
     /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
     pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
-        let (Some(after), None) = (self.policy.bounds.sleeps_after(), self.details.scheduled.minimum()) else {
+        let scheduled = &self.details.scheduled;
+        let minimum = scheduled.minimum().or(scheduled.malformed_minimum.as_ref());
+        let (Some(after), None) = (self.policy.bounds.sleeps_after(), minimum) else {
             return false;
         };
         let steps = self.policy.metrics.iter().zip(&self.trail.metrics);

@@ -13,9 +13,11 @@ pub fn schedule(bound: &ScheduledBound) -> String {
     let until = local(bound, bound.until);
     if bound.is_implied {
         return match bound.kind {
-            BoundKind::Minimum if bound.replicas.get() > 1 => {
-                "a schedule is invalid, so the target does not scale down: correct it as the condition SchedulesValid says".to_owned()
-            }
+            BoundKind::Minimum if bound.replicas.get() > 1 => format!(
+                "a schedule is invalid, so the target keeps at least {} replicas: correct it as the condition \
+                 SchedulesValid says",
+                bound.replicas
+            ),
             BoundKind::Minimum => "a schedule is invalid, so the target keeps at least one replica".to_owned(),
             BoundKind::Maximum if bound.until == Timestamp::MAX => {
                 "the last scheduled minimum has ended, so the target is off".to_owned()

@@ -93,6 +93,34 @@ fn r32_schedule_needs_no_metric_and_no_probe(#[case] min: Option<u32>, #[case] m
     }
 }
 
+#[rstest]
+#[case::at_the_minimum(6, "200", None, 6)]
+#[case::above_it(9, "200", None, 6)]
+#[case::below_it(4, "200", None, 4)]
+#[case::overloaded(4, "800", None, 8)]
+#[case::idle(6, "0", None, 6)]
+#[case::last_replica(1, "0", None, 1)]
+#[case::valid_maximum(6, "200", Some(3), 3)]
+fn r32_minimum_of_a_malformed_schedule_only_limits_a_scale_down(
+    #[case] replicas: u32,
+    #[case] load: &str,
+    #[case] max: Option<u32>,
+    #[case] expected: u32,
+) {
+    let (from, until) = (at(0), at(600));
+    let valid = Schedule::new("event", None, max.map(Replicas::new), Periods::Once { from, until });
+    let schedules = Schedules::new(jiff::tz::TimeZone::UTC, vec![valid], jiff::SignedDuration::ZERO)
+        .with_malformed_minimum(Some(Replicas::new(6)));
+    let details = |now| Details {
+        scheduled: schedules.at(at(now)),
+        would_wake: Some(true),
+        ..Details::default()
+    };
+    let changes = changes(&from_zero(), replicas, &fresh(load), details);
+    assert_eq!(changes.last().map_or(replicas, |(_, count)| *count), expected);
+    assert_eq!(asleep(&from_zero(), fresh("0"), &details(0)).desired, Replicas::ZERO);
+}
+
 #[test]
 fn r32_metrics_scale_freely_between_a_scheduled_minimum_and_maximum() {
     let desired = |load| {
