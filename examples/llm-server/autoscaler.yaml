@@ -13,9 +13,10 @@ spec:
   - name: requests
     prometheus:
       # The pods are scraped at different times, so a single sum can count a request twice, or miss it.
+      # Requests pile up while pods start, and stay on their pod. So at most 8 waiting ones count for each pod.
       query: >-
         avg_over_time((sum(vllm:num_requests_running{namespace="default",job="llm"})
-        + sum(vllm:num_requests_waiting{namespace="default",job="llm"}))[1m:15s])
+        + sum(clamp_max(vllm:num_requests_waiting{namespace="default",job="llm"}, 8)))[1m:15s])
     target:
       # A replica runs 8 requests at once. The other 2 are room for the load that arrives while a new pod starts.
       averageValue: 6
@@ -25,7 +26,7 @@ spec:
     maxWaitSeconds: 0
   behavior:
     scaleUp:
-      # Requests pile up while pods start. Without a limit, that backlog would start pods that are idle afterwards.
+      # Even that backlog starts pods that are idle afterwards. Raise the value with maxReplicas.
       policies:
       - {type: Pods, value: 2, periodSeconds: 120}
     scaleDown:

@@ -415,8 +415,8 @@ async fn long_jobs_example_scales_on_unfinished_jobs() {
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn llm_example_scales_on_running_and_waiting_requests() {
-    const METRIC: &str = "vllm:num_requests_waiting";
+async fn llm_example_scales_on_running_requests_and_a_limited_backlog() {
+    const METRIC: &str = "vllm:num_requests_running";
     let example = Example::apply("llm-server").await;
     example.env.give_rights_to_pods().await;
     let namespace = example.env.namespace.clone();
@@ -430,12 +430,12 @@ async fn llm_example_scales_on_running_and_waiting_requests() {
         ("pod", &name),
     ];
     let target = exported.target(&format!("http://{instance}/metrics"), &labels);
-    target.gauge("vllm:num_requests_running", &[("model_name", "example")], 8.0);
-    target.gauge(METRIC, &[("model_name", "example")], 10.0);
+    target.gauge(METRIC, &[("model_name", "example")], 8.0);
+    target.gauge("vllm:num_requests_waiting", &[("model_name", "example")], 60.0);
     let expectation = Expectation {
         namespaces: &[&namespace],
         own: (PodNames::for_deployment("llm"), 1),
-        results: &[(example.query("llm", "requests"), 18.0)],
+        results: &[(example.query("llm", "requests"), 16.0)],
         replicas: &[("Deployment", "llm", 3..=3)],
         load: METRIC,
     };
