@@ -188,7 +188,7 @@ pub enum Cause {
     NoReadyPod,
     /// The range of a latency query reaches back to before the last scale-up's pods were Ready (R40).
     OutdatedLatency {
-        /// The query's result for the time since then, if it has one.
+        /// The query's result for the time since the last new pod became Ready, if it has one.
         recent: Option<Quantity>,
         /// Whether the metric may cause a scale-up without that result.
         may_step: bool,

@@ -166,12 +166,12 @@ async fn evaluate(
     if !outdated.is_empty() {
         let read = Box::pin(latency::read_recent(context, &seen, outdated));
         let (findings, resized) = poll_members_while(context, autoscaler, stop, read).await?;
+        latency::record_evidence(&findings, &mut autoscaler.memory);
         seen.details.findings.extend(findings);
         seen = seen.resized(resized);
     }
 
     let decided = decide(context, autoscaler, seen, stop).await?;
-    latency::record_proposals(&decided.decision, &mut autoscaler.memory);
     Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
 }
 

@@ -156,14 +156,11 @@ pub fn cause(cause: &Cause) -> String {
         Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),
         Cause::OutdatedLatency { recent, may_step } => match recent {
             Some(recent) => format!(
-                "since the last scale-up's pods became Ready, the result is {}",
+                "since the last new pod became Ready, the result is {}",
                 decimal(*recent)
             ),
-            None if *may_step => {
-                "the query has no result for the time since the last scale-up, so it may scale up only once in each range"
-                    .to_owned()
-            }
-            None => "the next scale-up waits for samples taken after the new pods become Ready".to_owned(),
+            None if *may_step => "while pods start, a latency can at most double the Ready replicas".to_owned(),
+            None => "the next scale-up waits for samples taken since the last new pod became Ready".to_owned(),
         },
         Cause::TooManyRunning { slots } => format!(
             "queue.running is above the {slots} jobs that maxReplicas can run: check jobsPerReplica, and that the query \
@@ -183,7 +180,11 @@ pub fn cause(cause: &Cause) -> String {
             short(selector),
             span(advice.scrape_interval),
             range(advice.advised),
-            if *grows_with_range { ", and divide the result by the factor by which the range grows" } else { "" }
+            if *grows_with_range {
+                ", and divide the result by the factor by which the range grows"
+            } else {
+                ""
+            }
         ),
         Cause::LongRange(advice) => format!(
             "{} delays scale-ups; these series are scraped every {}, so {} is enough",

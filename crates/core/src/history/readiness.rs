@@ -24,6 +24,9 @@ pub struct Readiness {
     /// Entries of a count and a time, in ascending order. At least that many replicas have been unready since that
     /// time.
     missing: Vec<(Replicas, Timestamp)>,
+    /// The replicas that turned unready and may still be. Unlike `missing`, it does not fall when new pods become Ready
+    /// in their place. It is not stored.
+    failed: Replicas,
 }
 
 impl Readiness {
@@ -38,6 +41,8 @@ impl Readiness {
         // Cap the peak at `replicas`, so that surge pods and removed pods never count as lost.
         self.most = self.most.max(ready).min(replicas);
         let missing = Replicas::new(self.most.get().saturating_sub(ready.get()));
+        let unready = Replicas::new(replicas.get().saturating_sub(ready.get()));
+        self.failed = self.failed.max(missing).min(unready);
         let fewer = self.missing.partition_point(|(count, _)| *count < missing);
         let since = self.missing.drain(fewer..).next().map_or(now, |(_, since)| since);
         if missing > Replicas::ZERO {
@@ -53,6 +58,11 @@ impl Readiness {
         let mut missing = self.missing.iter().rev();
         let lost = missing.find(|(_, since)| now.duration_since(*since) > longer_than);
         lost.map_or(Replicas::ZERO, |(count, _)| *count)
+    }
+
+    /// Returns how many of the unready replicas may have been Ready before.
+    pub(crate) const fn failed(&self) -> Replicas {
+        self.failed
     }
 
     /// Returns how many replicas became unready within the last `within` and still are, and when the last one did.
@@ -94,10 +104,12 @@ impl Readiness {
             let (missing, since) = word.split_once('@')?;
             Some((count(missing)?, Timestamp::from_millisecond(since.parse().ok()?).ok()?))
         });
+        let missing: Vec<_> = missing.collect::<Option<_>>()?;
         Some(Self {
             most,
             template,
-            missing: missing.collect::<Option<_>>()?,
+            failed: missing.last().map_or(Replicas::ZERO, |(count, _)| *count),
+            missing,
         })
     }
 }

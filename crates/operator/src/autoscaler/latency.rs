@@ -1,101 +1,96 @@
-//! Tracks when the pods of the last scale-up became Ready, for a metric that is a latency (R40).
+//! Tracks when the last new pod became Ready, for a metric that is a latency (R40).
 //!
-//! This state is not stored. A new leader assumes that the pods became Ready when it first sees them Ready, which can
-//! only delay a scale-up.
+//! This state is not stored. A new leader assumes that a pod has just become Ready, which can only delay a scale-up.
 
 use jiff::{SignedDuration, Timestamp};
 
-/// The last scale-up, as it concerns one latency metric.
+/// The shortest duration of the timer that ends a wait. A short range alone would end it while pods still start.
+const MIN_TIMER: SignedDuration = SignedDuration::from_mins(5);
+
+/// The scale-ups and their pods, as they concern one latency metric.
 #[derive(Debug, Default)]
 pub(crate) struct LatencyState {
-    /// Whether the metric recommended a scale-up at the previous evaluation.
-    pub wanted_more: bool,
-    /// The number of replicas that were not Ready at the previous evaluation.
-    unready: u32,
-    last: Option<ScaleUp>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct ScaleUp {
-    at: Timestamp,
-    /// The replicas that were not Ready before. They may never be, so the metric does not wait for them.
-    unready_before: u32,
+    /// The time of the last scale-up.
+    scaled_at: Option<Timestamp>,
+    /// The Ready count above which a pod counts as new. It is `None` before the first evaluation.
+    known_ready: Option<u32>,
+    /// Whether the Ready count has not risen since the last scale-up.
+    awaits_pods: bool,
+    /// The time at which the last new pod became Ready.
     ready_at: Option<Timestamp>,
-    /// The start of the timer that allows one step in each range.
-    timer_start: Timestamp,
-    /// Whether this scale-up started the timer.
-    started_timer: bool,
+    /// The time since which the metric has been above its target value without evidence.
+    waits_since: Option<Timestamp>,
 }
 
-/// A range that reaches back to before the last scale-up's pods were Ready.
+/// A range that does not describe all the pods of the last scale-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OutdatedRange {
-    /// The time for which those pods have been Ready, if they are.
+    /// The time since the last new pod became Ready, if that was recent.
     pub ready_for: Option<SignedDuration>,
     /// Whether the metric may cause a scale-up without evidence from that time.
     pub may_step: bool,
 }
 
 impl LatencyState {
-    /// Records the time of the last scale-up and the number of replicas that are not Ready. Returns `None` if the whole
-    /// `range` describes the current replicas.
+    /// Records the time of the last scale-up and the Ready count. Returns `None` if nothing limits the metric.
     pub(crate) fn observe(
         &mut self,
         scaled_at: Option<Timestamp>,
-        unready: u32,
+        ready: u32,
+        replicas: u32,
         range: SignedDuration,
         now: Timestamp,
     ) -> Option<OutdatedRange> {
-        let mut ready_at = now;
-        if let Some(at) = scaled_at
-            && self.last.is_none_or(|last| last.at < at)
-        {
-            self.last = Some(self.next_scale_up(at, range));
-            // A scale-up that is found late, as by a new leader, may have ended long ago.
-            ready_at = now.min(at.saturating_add(range).unwrap_or(now));
+        let timer = range.max(MIN_TIMER);
+        let is_recent = |at: &Timestamp| now.duration_since(*at) < timer;
+        if self.known_ready.is_none() {
+            self.scaled_at = scaled_at;
+            // The scale-up that a new leader finds may have ended long ago.
+            self.ready_at = scaled_at.map(|at| now.min(at.saturating_add(timer).unwrap_or(now)));
+        } else if scaled_at > self.scaled_at {
+            self.scaled_at = scaled_at;
+            self.awaits_pods = true;
+            // The timer allows only one step.
+            self.waits_since
+                .take_if(|since| scaled_at >= since.checked_add(timer).ok());
         }
-        self.unready = unready;
-        let last = self.last.as_mut()?;
-        if last.ready_at.is_none() && unready <= last.unready_before {
-            last.ready_at = Some(ready_at);
-            // Otherwise the timer of a short range would end before there can be evidence.
-            if last.started_timer {
-                last.timer_start = ready_at;
-            }
+        self.observe_ready(ready.min(replicas), replicas, now);
+
+        let scaled_at = self.scaled_at?;
+        let ready_for = self.ready_at.filter(is_recent).map(|at| now.duration_since(at));
+        let mut needs_evidence = ready_for.is_some_and(|time| time < range);
+        if needs_evidence {
+            // Another metric or writer that keeps adding pods must not hold this metric forever.
+            let since = *self.waits_since.get_or_insert(now);
+            needs_evidence = is_recent(&since) || scaled_at < since;
+        } else {
+            self.end_wait();
         }
-        last.is_range_outdated(range, now).then(|| OutdatedRange {
-            ready_for: last.ready_at.map(|at| now.duration_since(at)),
-            may_step: now.duration_since(last.timer_start) >= range,
+        let is_starting = ready < replicas && (ready_for.is_some() || is_recent(&scaled_at));
+        (needs_evidence || is_starting).then_some(OutdatedRange {
+            ready_for,
+            may_step: !needs_evidence,
         })
     }
 
-    fn next_scale_up(&self, at: Timestamp, range: SignedDuration) -> ScaleUp {
-        let mut next = ScaleUp {
-            at,
-            unready_before: self.unready,
-            ready_at: None,
-            timer_start: at,
-            started_timer: true,
-        };
-        // Another metric or writer does not restart the timer. Otherwise it could hold this metric forever.
-        if let Some(last) = self.last
-            && !self.wanted_more
-            && last.is_range_outdated(range, at)
-        {
-            next.timer_start = last.timer_start;
-            next.started_timer = false;
-            if last.ready_at.is_none() {
-                next.unready_before = last.unready_before;
-            }
-        }
-        next
+    /// Records that the metric has evidence, or needs none.
+    pub(crate) const fn end_wait(&mut self) {
+        self.waits_since = None;
     }
-}
 
-impl ScaleUp {
-    /// Returns whether a range that ends at `now` begins before the pods were Ready.
-    fn is_range_outdated(&self, range: SignedDuration, now: Timestamp) -> bool {
-        self.ready_at.is_none_or(|at| now.duration_since(at) < range)
+    /// Detects new pods. After the first rise that follows a scale-up, only a new peak counts. Otherwise a pod that keeps
+    /// failing and recovering would discard the evidence each time.
+    fn observe_ready(&mut self, ready: u32, replicas: u32, now: Timestamp) {
+        let known = self.known_ready.get_or_insert(ready);
+        if self.scaled_at.is_none() {
+            *known = ready;
+        } else if ready > *known {
+            *known = ready;
+            self.ready_at = Some(now);
+            self.awaits_pods = false;
+        } else {
+            *known = if self.awaits_pods { ready } else { replicas.min(*known) };
+        }
     }
 }
 
@@ -105,38 +100,50 @@ mod tests {
 
     use super::*;
 
-    /// Each evaluation has its second, the number of unready replicas, the expected result, and optionally who then
-    /// scales up. The result is `free`, or the seconds since the pods are Ready, with `!` if a step is allowed.
+    /// The target begins with 3 Ready replicas at second 0. Each evaluation has its second, the Ready and all replicas,
+    /// the expected result, and optionally an event. More replicas mean that the previous evaluation has scaled up. The
+    /// result is `free`, or the seconds since a new pod is Ready, with `!` if a step needs no evidence.
     #[rstest]
-    #[case::one_scale_up("0 0 free own, 15 4 starting, 30 0 0, 315 0 285, 330 0 free")]
-    #[case::first_scale_up_by_another_metric("0 0 free other, 30 0 0, 75 0 45")]
-    #[case::own_step_restarts_the_timer("0 0 free own, 30 0 0, 200 0 170 own, 230 0 0, 400 0 170")]
-    #[case::other_metric_does_not("0 0 free own, 30 0 0, 200 0 170 other, 230 0 0, 330 0 100! own, 345 2 starting")]
-    #[case::other_metric_while_pods_start("0 0 free own, 15 4 starting other, 30 2 starting, 45 0 0")]
-    #[case::pod_in_a_crash_loop("0 1 free own, 15 5 starting, 30 1 0")]
-    #[case::pod_never_starts("0 0 free own, 285 1 starting, 300 1 starting! own, 315 3 starting, 330 1 0")]
-    #[case::slow_pods("0 0 free own, 15 4 starting, 585 4 starting!, 600 0 0, 645 0 45")]
-    #[case::rollout_after_the_scale_up("0 0 free own, 30 0 0, 75 2 45")]
-    #[case::new_leader("0 0 free restart, 100 0 0, 145 0 45")]
-    #[case::new_leader_long_after("0 0 free restart, 900 0 free")]
-    fn r40_range_is_outdated_until_it_begins_after_the_pods_were_ready(#[case] evaluations: &str) {
+    #[case::one_scale_up(5, "15 3/7 !, 30 7/7 0, 315 7/7 285, 330 7/7 free")]
+    #[case::short_range(1, "15 3/7 !, 180 7/7 0, 225 7/7 45, 240 7/7 free")]
+    #[case::short_range_while_pods_start(1, "15 3/7 !, 180 4/7 0, 240 4/7 60!, 465 4/7 285!, 480 4/7 free")]
+    #[case::each_pod_restarts_the_timer(5, "30 4/7 0, 200 5/7 0, 400 7/7 0, 685 7/7 285")]
+    #[case::evidence_lasts_while_more_pods_start(5, "30 7/7 0, 75 7/7 45 evidence, 90 7/9 60, 105 9/9 0")]
+    #[case::old_pod_fails(5, "15 2/7 !, 30 6/7 0, 75 6/7 45")]
+    #[case::all_old_pods_fail(5, "15 0/6 !, 30 3/6 0, 75 3/6 45")]
+    #[case::pod_fails_and_recovers(5, "30 7/7 0, 45 6/7 15, 60 7/7 30, 75 6/7 45, 90 7/7 60")]
+    #[case::one_pod_never_starts(5, "30 6/7 0, 315 6/7 285, 330 6/7 free")]
+    #[case::no_pod_starts(1, "285 3/7 !, 300 3/7 free, 315 3/14 !")]
+    #[case::long_range(10, "585 3/7 !, 600 3/7 free")]
+    #[case::others_keep_adding_pods(5, "30 4/4 0, 200 5/5 0, 315 6/6 0, 330 7/7 free, 345 7/7 free, 360 7/14 30")]
+    #[case::others_add_pods_after_evidence(5, "30 4/4 0, 75 4/4 45 evidence, 200 5/5 0, 330 6/6 0")]
+    #[case::surge_of_a_rollout(5, "30 7/7 0, 75 9/7 45")]
+    #[case::after_a_scale_down(5, "30 7/7 0, 900 3/3 free, 915 5/5 0")]
+    #[case::no_scale_up(5, "15 2/3 free, 30 3/3 free")]
+    #[case::new_leader(5, "15 3/7 ! restart, 100 6/7 0, 145 6/7 45")]
+    #[case::new_leader_long_after(5, "15 3/7 ! restart, 900 6/7 free")]
+    fn r40_evidence_counts_from_the_last_new_pod(#[case] minutes: i64, #[case] evaluations: &str) {
         let mut state = LatencyState::default();
         let mut scaled_at = None;
-        for evaluation in evaluations.split(", ") {
-            let words: Vec<_> = evaluation.split(' ').collect();
-            let now = Timestamp::from_second(words[0].parse().unwrap()).unwrap();
-            let found = state.observe(scaled_at, words[1].parse().unwrap(), SignedDuration::from_mins(5), now);
+        let mut previous = (Timestamp::UNIX_EPOCH, 3);
+        for evaluation in format!("0 3/3 free, {evaluations}").split(", ") {
+            let words: Vec<_> = evaluation.split([' ', '/']).collect();
+            let [second, ready, replicas] = [0, 1, 2].map(|index| words[index].parse::<u32>().unwrap());
+            let now = Timestamp::from_second(second.into()).unwrap();
+            if replicas > previous.1 {
+                scaled_at = Some(previous.0);
+            }
+            previous = (now, replicas);
+            let found = state.observe(scaled_at, ready, replicas, SignedDuration::from_mins(minutes), now);
             let found = found.map_or("free".to_owned(), |found| {
-                let ready = found
-                    .ready_for
-                    .map_or("starting".to_owned(), |it| it.as_secs().to_string());
-                ready + if found.may_step { "!" } else { "" }
+                let seconds = found.ready_for.map(|it| it.as_secs().to_string());
+                seconds.unwrap_or_default() + if found.may_step { "!" } else { "" }
             });
-            assert_eq!(found, words[2], "{evaluation}");
-            state.wanted_more = words.get(3) == Some(&"own");
-            scaled_at = words.get(3).map(|_| now).or(scaled_at);
-            if words.get(3) == Some(&"restart") {
-                state = LatencyState::default();
+            assert_eq!(found, words[3], "{evaluation}");
+            match words.get(4) {
+                Some(&"restart") => state = LatencyState::default(),
+                Some(_) => state.end_wait(),
+                None => {}
             }
         }
     }

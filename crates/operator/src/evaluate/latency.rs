@@ -1,6 +1,6 @@
-//! Reads a latency for the time since the last scale-up's pods became Ready (R40).
+//! Reads a latency for the time since the last new pod became Ready (R40).
 
-use autoscaler_core::{Cause, Decision, Finding, TargetKind};
+use autoscaler_core::{Cause, Finding, TargetKind};
 use futures::future::join_all;
 
 use super::observe::Seen;
@@ -16,7 +16,6 @@ pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a
     let observed = &seen.observation;
     // Without a Ready count, R8 already keeps scale-ups a range apart.
     let Some(ready) = observed.ready else { return outdated };
-    let unready = observed.replicas.get().saturating_sub(ready.get());
     let mut scaled_at = memory.history.changes.last_growth();
     // The history lacks another writer's scale-up until the decision records it.
     if memory
@@ -33,12 +32,14 @@ pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a
             && let Some(range) = metric.query.plan().ok().and_then(|plan| plan.latency_range)
         {
             let mut state = known.remove(&policy.name).unwrap_or_default();
-            if let Some(found) = state.observe(scaled_at, unready, range, seen.now)
+            if let Some(found) = state.observe(scaled_at, ready.get(), observed.replicas.get(), range, seen.now)
                 && let Some(value) = read.reading.value()
                 // A correction for late samples can raise the value.
                 && (value > target.amount() || memory.history.has_late_samples)
             {
                 outdated.push((metric, found));
+            } else {
+                state.end_wait();
             }
             memory.latencies.insert(policy.name.clone(), state);
         }
@@ -46,7 +47,7 @@ pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a
     outdated
 }
 
-/// Returns a finding for each of these latencies, with its result since the pods became Ready.
+/// Returns a finding for each of these latencies, with its result since the last new pod became Ready.
 pub(crate) async fn read_recent(
     context: &Context,
     seen: &Seen,
@@ -68,13 +69,13 @@ pub(crate) async fn read_recent(
     join_all(reads).await
 }
 
-/// Records which latencies recommend a scale-up, so that the next evaluation knows whether they have caused one.
-pub(crate) fn record_proposals(decision: &Decision, memory: &mut Memory) {
-    for step in decision.metrics() {
-        if let Some(state) = memory.latencies.get_mut(&step.metric) {
-            state.wanted_more = step
-                .proposal
-                .is_some_and(|proposal| proposal.replicas > decision.current);
+/// Records which latencies have evidence, so that their timers allow no step without it.
+pub(crate) fn record_evidence(findings: &[Finding], memory: &mut Memory) {
+    for finding in findings {
+        if let Cause::OutdatedLatency { recent: Some(_), .. } = finding.cause
+            && let Some(state) = finding.metric.as_ref().and_then(|name| memory.latencies.get_mut(name))
+        {
+            state.end_wait();
         }
     }
 }

@@ -17,7 +17,7 @@ fn outdated(recent: Option<&str>, may_step: bool) -> Details {
 
 #[rstest]
 #[case::no_evidence("200", None, false, 4)]
-#[case::one_step_in_each_range("200", None, true, 8)]
+#[case::no_evidence_needed("200", None, true, 8)]
 #[case::relieved("200", Some("20"), true, 4)]
 #[case::within_tolerance("200", Some("105"), false, 4)]
 #[case::partly_relieved("200", Some("150"), false, 6)]
@@ -37,6 +37,34 @@ fn r40_recent_result_only_limits_a_scale_up(
         .shrink
         .highest(at(1), policy.scale_down.window, Replicas::new(10));
     assert_eq!(window.unwrap().0.get(), desired);
+}
+
+/// The target was scaled up from 3 Ready replicas, and `ready` has the Ready counts since then.
+#[rstest]
+#[case::small_first_step(4, &[3], None, 6)]
+#[case::large_first_step(7, &[3], None, 7)]
+#[case::some_pods_still_start(6, &[4], Some("900"), 8)]
+#[case::all_are_ready(4, &[4], Some("250"), 10)]
+#[case::old_pod_has_failed(7, &[2, 6], Some("900"), 13)]
+#[case::all_old_pods_have_failed(6, &[0, 3], Some("900"), 9)]
+#[case::only_the_failed_pod_is_lacking(6, &[2, 5], Some("118"), 7)]
+#[case::failed_pod_is_not_needed(7, &[2, 6], Some("105"), 7)]
+#[case::pod_fails_repeatedly(4, &[2, 3, 2, 3, 2, 3], None, 7)]
+fn r40_latency_at_most_doubles_the_ready_replicas_while_others_are_unready(
+    #[case] replicas: u32,
+    #[case] ready: &[u32],
+    #[case] recent: Option<&str>,
+    #[case] recommended: u32,
+) {
+    let mut history = settled(replicas);
+    let mut observation = observe(replicas, fresh("900"));
+    for ready in [3].iter().chain(ready).copied().map(Replicas::new) {
+        history.readiness.observe("a", ready, observation.replicas, at(0));
+        observation.ready = Some(ready);
+    }
+    let details = outdated(recent, recent.is_none());
+    let decision = decide_with(&by_value(policy()), &observation, &details, &history, at(0));
+    assert_eq!(decision.merged().unwrap().1.get(), recommended);
 }
 
 #[test]
