@@ -1,187 +1,123 @@
-//! A latency target in a closed loop with a real Prometheus (R40). The test exports a histogram whose latency follows
-//! the requests for each pod. Times are counted in scrapes: the query's range has 20, and a pod starts in 2.
+//! A latency target in a closed loop with a real Prometheus (R40).
 
-use std::collections::HashMap;
-use std::time::{Duration, Instant};
+mod service;
 
 use acceptance::docs::{marked, spec_of};
 use autoscaler_testkit::fault_proxy::Fault;
-use autoscaler_testkit::prometheus::PrometheusOptions;
-use autoscaler_testkit::wait::eventually_slowly;
 use futures::future::{join, join_all};
-use kube::ResourceExt;
-use kube::api::{ListParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::test_env::{DEADLINE, Operator, TestEnv};
+use service::{Curve, Outcome, Service, load_of};
 
-const HISTOGRAM: &str = "http_request_duration_seconds";
-/// The target value plus the tolerance, in seconds.
-const ACCEPTED: f64 = 0.55;
+/// The requests per second at which three pods are below the target value.
+const CALM: f64 = 140.0;
+/// The requests per second at which three pods with a steep latency recommend a fourth.
+const SLIGHT_OVERLOAD: f64 = 157.0;
 const MEAN: &str =
     "3 * sum(rate(http_request_duration_seconds_sum[5m])) / sum(rate(http_request_duration_seconds_count[5m]))";
 
-/// The way in which the 95th percentile rises with the requests per second of one pod. It is 0.5 s at 50.
-#[derive(Debug, Clone, Copy)]
-enum Curve {
-    Linear,
-    Steep,
-}
-
-impl Curve {
-    fn p95(self, rate: f64) -> f64 {
-        match self {
-            Self::Linear => rate / 100.0,
-            Self::Steep => 0.1 / (1.0 - rate / 62.5).max(0.02),
-        }
-    }
-}
-
-struct Service {
-    operator: Operator,
-    env: TestEnv,
-    curve: Curve,
-    scrape: Duration,
-    query: String,
-}
-
-#[derive(Debug, Default)]
-struct Outcome {
-    counts: Vec<u32>,
-    /// The time until enough pods served requests.
-    overloaded: Duration,
-    /// Whether a summary named the result since the last scale-up.
-    names_evidence: bool,
-}
-
-impl Outcome {
-    fn peak(&self) -> u32 {
-        self.counts.iter().copied().max().unwrap()
-    }
-}
-
-/// Returns the guide's spec without its request rate.
-fn latency_alone() -> Value {
-    let mut spec = spec_of(&marked("latency"), "shop");
+/// Returns the guide's spec with this range, and without its request rate and its cap.
+fn latency_alone(range: &str) -> Value {
+    let spec = spec_of(&marked("latency"), "shop").to_string();
+    let mut spec: Value = serde_json::from_str(&spec.replace("[5m]", range)).unwrap();
     spec["metrics"].as_array_mut().unwrap().remove(0);
+    spec.as_object_mut().unwrap().remove("maxReplicasFrom");
     spec
 }
 
-impl Service {
-    /// Starts 3 pods that are just below the target value, and waits until the range is full.
-    async fn start(curve: Curve, seconds: u64, spec: &Value) -> Self {
-        let scrape = Duration::from_secs(seconds);
-        let env = TestEnv::with_prometheus("latency", PrometheusOptions::default().with_scrape_interval(scrape)).await;
-        let spec = spec
-            .to_string()
-            .replace("shop", &env.namespace)
-            .replace("[5m]", &format!("[{}s]", 20 * seconds));
-        let mut spec: Value = serde_json::from_str(&spec).unwrap();
-        let policy = |kind, value| json!({"type": kind, "value": value, "periodSeconds": seconds});
-        spec["behavior"] = json!({"scaleUp": {"policies": [policy("Percent", 100), policy("Pods", 4)]}});
-        spec["intervalSeconds"] = json!(seconds);
-        let latency = spec["metrics"].as_array().unwrap().last().unwrap();
-        let query = latency["prometheus"]["query"].as_str().unwrap().to_owned();
-        let service = Self {
-            operator: env.operator().await,
-            env,
-            curve,
-            scrape,
-            query,
-        };
-        let env = &service.env;
-        let manifest = env.workload_manifest("Deployment", "web", 3);
-        env.create(&manifest.replace(
-            "spec: {containers",
-            "spec: {schedulingGates: [{name: starting}], containers",
-        ))
-        .await;
-        service.export(140.0, 3);
-        eventually_slowly("the range is full", 30 * scrape + DEADLINE, || async {
-            service.start_pods(|_| true).await;
-            env.exporter.scrapes() > 21
-        })
-        .await;
-        env.wait_replicas("Deployment", "web", 3).await;
-        env.create(&env.beta("Deployment", "web", spec)).await;
-        service.operator.wait_evaluations(1).await;
-        service
-    }
-
-    /// Exports exponentially distributed latencies, and returns their 95th percentile.
-    fn export(&self, rate: f64, pods: u32) -> f64 {
-        let p95 = self.curve.p95(rate / f64::from(pods));
-        let mean = p95 / 20_f64.ln();
-        let set = |suffix: &str, rate| self.env.exporter.set_rate(&format!("{HISTOGRAM}_{suffix}"), rate);
-        for bound in [
-            "0.1", "0.25", "0.4", "0.5", "0.6", "0.75", "1", "1.5", "2.5", "5", "10", "+Inf",
-        ] {
-            let share = 1.0 - (-bound.parse::<f64>().unwrap() / mean).exp();
-            set(&format!(r#"bucket{{le="{bound}"}}"#), rate * share);
-        }
-        set("count", rate);
-        set("sum", rate * mean);
-        p95
-    }
-
-    /// Removes the scheduling gate of each pod that `is_due`. The pod then becomes Ready.
-    async fn start_pods(&self, mut is_due: impl FnMut(String) -> bool) {
-        let pods = self.env.api("Pod");
-        let patch = Patch::Merge(json!({"spec": {"schedulingGates": null}}));
-        for pod in pods.list(&ListParams::default()).await.unwrap() {
-            if pod.data["spec"]["schedulingGates"].is_array() && is_due(pod.name_any()) {
-                pods.patch(&pod.name_any(), &PatchParams::default(), &patch)
-                    .await
-                    .unwrap();
-            }
-        }
-    }
-
-    /// Raises the load to that of `needed` pods, and serves it until the query's result is acceptable again.
-    async fn serve(&self, needed: u32) -> Outcome {
-        let rate = 48.5 * f64::from(needed);
-        let began = Instant::now();
-        let mut created = HashMap::new();
-        let mut pods = 3;
-        let mut outcome = Outcome::default();
-        let mut ticks = tokio::time::interval(self.scrape / 5);
-        loop {
-            ticks.tick().await;
-            let is_overloaded = self.export(rate, pods) > ACCEPTED;
-            if is_overloaded {
-                outcome.overloaded = began.elapsed();
-            }
-            self.start_pods(|name| {
-                let is_due = created.entry(name).or_insert_with(Instant::now).elapsed() >= self.scrape.mul_f64(1.9);
-                pods += u32::from(is_due);
-                self.export(rate, pods);
-                is_due
-            })
-            .await;
-            outcome.counts.push(self.env.replicas("Deployment", "web").await);
-            outcome.counts.dedup();
-            let summary = self.env.status("web").await.summary.unwrap_or_default();
-            outcome.names_evidence |= summary.contains("became Ready");
-            if !is_overloaded && self.env.prometheus.value(&self.query).await.unwrap() <= ACCEPTED {
-                return outcome;
-            }
-            assert!(began.elapsed() < 60 * self.scrape + DEADLINE, "{outcome:?}: {summary}");
-        }
-    }
+#[tokio::test]
+async fn r40_guides_metrics_do_not_run_away_on_a_steep_latency() {
+    let mut spec = spec_of(&marked("latency"), "shop");
+    spec.as_object_mut().unwrap().remove("maxReplicasFrom");
+    let mut service = Service::start(Curve::Steep, 1, CALM, &spec).await;
+    service.serve(6).await;
+    // The size of the last step depends on the moment of the scrape, but no step may follow it.
+    let counts = service.outcome.counts();
+    assert_eq!(counts.iter().filter(|count| **count >= 6).count(), 1, "{counts:?}");
+    assert_eq!(service.env.events("web", "ScaleDownBlockedByMetric").await, []);
 }
 
 #[tokio::test]
-async fn r40_guides_autoscaler_does_not_run_away_on_a_steep_latency() {
-    let service = Service::start(Curve::Steep, 1, &spec_of(&marked("latency"), "shop")).await;
-    let outcome = service.serve(6).await;
-    // The size of the last step depends on the moment of the scrape, but no step may follow it.
-    assert_eq!(
-        outcome.counts.iter().filter(|count| **count >= 6).count(),
-        1,
-        "{outcome:?}"
-    );
-    assert_eq!(service.env.events("web", "ScaleDownBlockedByMetric").await, []);
+#[ignore = "slow: make test-extended"]
+async fn r40_guides_autoscaler_follows_a_rise_a_slow_database_a_night_and_another_rise() {
+    let mut service = Service::start(Curve::Steep, 1, CALM, &spec_of(&marked("latency"), "shop")).await;
+    service.rate = load_of(6);
+    service.serve_until(async |it| it.replicas() >= 6).await;
+    service.serve_for(5).await;
+
+    service.database = 1.0;
+    service.rate /= 2.0;
+    service.serve_for(8).await;
+    let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 8}});
+    service.env.edit("web", json!({"spec": {"behavior": behavior}})).await;
+    service.serve_for(20).await;
+    let outcome = &service.outcome;
+    assert!(outcome.counts().is_sorted() && outcome.peak() <= 9, "{outcome:?}");
+    service.env.wait_summary_mentions("web", &["maxReplicasFrom"]).await;
+
+    service.database = 0.0;
+    service.rate = 0.0;
+    service.serve_until(async |it| it.replicas() == 1).await;
+
+    service.rate = load_of(6);
+    service.serve_until(async |it| it.replicas() >= 6).await;
+    service.serve_for(8).await;
+    assert!(service.outcome.peak() <= 9, "{:?}", service.outcome);
+}
+
+/// Runs a test with a long and a short range at once, because it mostly waits.
+async fn with_both_ranges(rate: f64, test: impl AsyncFn(Service)) {
+    let run = async |range| test(Service::start(Curve::Steep, 1, rate, &latency_alone(range)).await).await;
+    join_all(["[5m]", "[1m]"].map(run)).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_small_first_step_grows_to_twice_the_ready_replicas_while_pods_start() {
+    with_both_ranges(SLIGHT_OVERLOAD, async |mut service| {
+        service.stuck = 3..usize::MAX;
+        service.serve_until(async |it| it.replicas() > 3).await;
+        service.rate = load_of(6);
+        service.serve_until(async |it| it.replicas() >= 6).await;
+        service.serve_for(6).await;
+        assert_eq!(service.replicas(), 6, "{:?}", service.outcome);
+
+        service.stuck.start = 4;
+        service.serve_until(async |it| it.replicas() > 6).await;
+        service.serve_for(6).await;
+        assert_eq!(service.replicas(), 8, "{:?}", service.outcome);
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_old_pod_that_turns_unready_does_not_prevent_evidence() {
+    with_both_ranges(load_of(12), async |mut service| {
+        service.serve_until(async |it| it.replicas() == 7).await;
+        service.fail_old_pod().await;
+        service.serve_until(async |it| it.replicas() >= 12).await;
+        // The timer's step would be to 14.
+        assert!(service.replicas() <= 13, "{:?}", service.outcome);
+        service.stuck = 0..usize::MAX;
+        service.serve_until(Service::has_scaled_on_evidence).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_new_pod_that_never_starts_causes_no_step_until_the_load_rises() {
+    with_both_ranges(load_of(6), async |mut service| {
+        service.stuck = 3..4;
+        service.startup = 4;
+        service.serve(6).await;
+        assert_eq!(service.outcome.peak(), 7, "{:?}", service.outcome);
+        service.rate = load_of(9);
+        service.serve_until(async |it| it.replicas() > 7).await;
+    })
+    .await;
 }
 
 #[rstest]
@@ -193,58 +129,92 @@ async fn r40_guides_autoscaler_does_not_run_away_on_a_steep_latency() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r40_latency_scales_up_further_on_evidence(#[case] query: &str) {
-    let mut spec = latency_alone();
+    let mut spec = latency_alone("[5m]");
     let own = &mut spec["metrics"][0]["prometheus"]["query"];
     *own = json!(query.replace("QUERY", own.as_str().unwrap()));
-    let outcome = Service::start(Curve::Linear, 1, &spec).await.serve(14).await;
-    assert!(
-        (13..=21).contains(&outcome.peak()) && outcome.names_evidence,
-        "{outcome:?}"
-    );
+    let mut service = Service::start(Curve::Linear, 1, CALM, &spec).await;
+    service.serve(14).await;
+    assert!((13..=21).contains(&service.outcome.peak()), "{:?}", service.outcome);
+    assert!(service.has_scaled_on_evidence().await);
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r40_latency_takes_one_step_in_each_range_if_the_shortened_query_fails() {
-    let service = Service::start(Curve::Linear, 1, &latency_alone()).await;
+    let mut service = Service::start(Curve::Linear, 1, CALM, &latency_alone("[5m]")).await;
     service
         .env
         .proxy
         .inject_for(") and on () (max(count_over_time(", Fault::HangUp);
-    let outcome = service.serve(10).await;
-    assert!(
-        (9..=15).contains(&outcome.peak()) && !outcome.names_evidence,
-        "{outcome:?}"
-    );
+    service.serve(10).await;
+    assert!((9..=15).contains(&service.outcome.peak()), "{:?}", service.outcome);
+    assert!(!service.has_scaled_on_evidence().await);
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r40_disabled_data_checks_give_the_formula_of_the_hpa() {
-    let mut spec = latency_alone();
+    let mut spec = latency_alone("[5m]");
     spec["dataChecks"] = json!("Disabled");
     spec["maxReplicas"] = json!(15);
-    assert_eq!(Service::start(Curve::Steep, 1, &spec).await.serve(6).await.peak(), 15);
+    let mut service = Service::start(Curve::Steep, 1, CALM, &spec).await;
+    service.serve(6).await;
+    assert_eq!(service.outcome.peak(), 15);
+}
+
+/// The behavior of the pods during a measured rise.
+#[derive(Debug, Clone, Copy)]
+enum Pods {
+    Healthy,
+    Slow,
+    SlowAfterSmallStep,
+    OldOneFails,
+    NewOneNeverStarts,
+}
+
+async fn measure((curve, needed, range, pods): (Curve, u32, &str, Pods), checks: &str) -> Outcome {
+    let mut spec = latency_alone(range);
+    spec["dataChecks"] = json!(checks);
+    let mut service = Service::start(curve, 15, CALM, &spec).await;
+    match pods {
+        Pods::Healthy => {}
+        Pods::Slow => service.startup = 12,
+        Pods::SlowAfterSmallStep => {
+            service.startup = 12;
+            service.rate = SLIGHT_OVERLOAD;
+            service.serve_until(async |it| it.replicas() > 3).await;
+            service.reset_outcome();
+        }
+        Pods::OldOneFails => {
+            service.rate = load_of(needed);
+            service.serve_until(async |it| it.replicas() > 3).await;
+            service.fail_old_pod().await;
+        }
+        Pods::NewOneNeverStarts => service.stuck = 3..4,
+    }
+    service.serve(needed).await;
+    service.outcome
 }
 
 #[tokio::test]
-#[ignore = "takes a quarter of an hour: make latency-numbers"]
+#[ignore = "takes 20 minutes: make latency-numbers"]
 async fn time_of_a_scale_up_on_latency() {
-    let run = async |curve, needed, checks| {
-        let mut spec = latency_alone();
-        spec["dataChecks"] = json!(checks);
-        Service::start(curve, 15, &spec).await.serve(needed).await
-    };
-    let compare = async |(curve, needed)| {
-        let (ours, plain) = Box::pin(join(run(curve, needed, "Enabled"), run(curve, needed, "Disabled"))).await;
-        println!("{curve:?}, {needed} needed: {ours:.0?}\n  with the formula of the HPA: {plain:.0?}");
+    let mut cases = vec![
+        (Curve::Linear, 6, "[5m]", Pods::Healthy),
+        (Curve::Linear, 14, "[5m]", Pods::Healthy),
+        (Curve::Steep, 6, "[5m]", Pods::Healthy),
+        (Curve::Steep, 14, "[5m]", Pods::Healthy),
+        (Curve::Steep, 14, "[5m]", Pods::Slow),
+    ];
+    for range in ["[5m]", "[1m]"] {
+        cases.push((Curve::Steep, 6, range, Pods::SlowAfterSmallStep));
+        cases.push((Curve::Steep, 12, range, Pods::OldOneFails));
+        cases.push((Curve::Steep, 6, range, Pods::NewOneNeverStarts));
+    }
+    let compare = async |case| {
+        let (ours, plain) = Box::pin(join(measure(case, "Enabled"), measure(case, "Disabled"))).await;
+        println!("{case:?}: {ours:.0?}\n  with the formula of the HPA: {plain:.0?}");
         ours.peak() < plain.peak()
     };
-    let cases = [
-        (Curve::Linear, 6),
-        (Curve::Linear, 14),
-        (Curve::Steep, 6),
-        (Curve::Steep, 14),
-    ];
-    assert_eq!(join_all(cases.map(compare)).await, [true; 4]);
+    assert_eq!(join_all(cases.into_iter().map(compare)).await, [true; 11]);
 }

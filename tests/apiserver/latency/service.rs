@@ -1,0 +1,232 @@
+//! A service whose latency follows the requests for each pod. It exports a histogram, and decides when its pods start.
+//!
+//! All times of a spec are written for scrapes every 15 s, and shrink with the scrape interval.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use autoscaler_testkit::prometheus::PrometheusOptions;
+use kube::ResourceExt;
+use kube::api::{ListParams, Patch, PatchParams};
+use serde_json::{Value, json};
+
+use crate::test_env::{DEADLINE, Operator, TestEnv};
+
+const HISTOGRAM: &str = "http_request_duration_seconds";
+/// The target value plus the tolerance, in seconds.
+const ACCEPTED: f64 = 0.55;
+
+/// The way in which the 95th percentile rises with the requests per second of one pod. It is 0.5 s at 50.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Curve {
+    Linear,
+    Steep,
+}
+
+impl Curve {
+    fn p95(self, rate: f64) -> f64 {
+        match self {
+            Self::Linear => rate / 100.0,
+            Self::Steep => 0.1 / (1.0 - rate / 62.5).max(0.02),
+        }
+    }
+}
+
+pub(super) struct Service {
+    operator: Operator,
+    pub(super) env: TestEnv,
+    curve: Curve,
+    scrape: Duration,
+    query: String,
+    /// The requests per second.
+    pub(super) rate: f64,
+    /// The seconds that a database adds to the 95th percentile.
+    pub(super) database: f64,
+    /// The number of scrapes in which a pod starts.
+    pub(super) startup: u32,
+    /// The pods that do not start, as positions in the order of their creation.
+    pub(super) stuck: std::ops::Range<usize>,
+    /// The position and the creation time of each pod, by name.
+    created: HashMap<String, (usize, Instant)>,
+    failed: u32,
+    p95: f64,
+    ticked: Instant,
+    pub(super) outcome: Outcome,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Outcome {
+    elapsed: Duration,
+    /// Each replica count, with the time at which it was requested.
+    steps: Vec<(u32, Duration)>,
+    /// The time for which the requests were slower than the target value and its tolerance.
+    above_target: Duration,
+}
+
+impl Outcome {
+    pub(super) fn counts(&self) -> Vec<u32> {
+        self.steps.iter().map(|(count, _)| *count).collect()
+    }
+
+    pub(super) fn peak(&self) -> u32 {
+        self.counts().into_iter().max().unwrap()
+    }
+}
+
+impl Service {
+    /// Starts 3 pods with scrapes every `seconds`, and creates the autoscaler once the range is full.
+    pub(super) async fn start(curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
+        let scrape = Duration::from_secs(seconds);
+        let env = TestEnv::with_prometheus("latency", PrometheusOptions::default().with_scrape_interval(scrape)).await;
+        let mut spec = spec.to_string().replace("shop", &env.namespace);
+        for minutes in [1, 2, 5] {
+            spec = spec.replace(&format!("[{minutes}m]"), &format!("[{}s]", 4 * minutes * seconds));
+        }
+        let mut spec: Value = serde_json::from_str(&spec).unwrap();
+        let policy = |kind, value| json!({"type": kind, "value": value, "periodSeconds": seconds});
+        spec["behavior"] = json!({"scaleUp": {"policies": [policy("Percent", 100), policy("Pods", 4)]}});
+        spec["intervalSeconds"] = json!(seconds);
+        let latency = spec["metrics"].as_array().unwrap().last().unwrap();
+        let query = latency["prometheus"]["query"].as_str().unwrap().to_owned();
+        let manifest = env.workload_manifest("Deployment", "web", 3);
+        let gated = "spec: {schedulingGates: [{name: starting}], containers";
+        env.create(&manifest.replace("spec: {containers", gated)).await;
+        let mut service = Self {
+            operator: env.operator().await,
+            env,
+            curve,
+            scrape,
+            query,
+            rate,
+            database: 0.0,
+            startup: 2,
+            stuck: 0..0,
+            created: HashMap::new(),
+            failed: 0,
+            p95: 0.0,
+            ticked: Instant::now(),
+            outcome: Outcome::default(),
+        };
+        service.serve_until(async |it| it.created.len() == 3).await;
+        service.serve_for(22).await;
+        let env = &service.env;
+        env.wait_replicas("Deployment", "web", 3).await;
+        env.create(&env.beta("Deployment", "web", spec)).await;
+        service.operator.wait_evaluations(1).await;
+        service.reset_outcome();
+        service
+    }
+
+    pub(super) fn reset_outcome(&mut self) {
+        self.outcome = Outcome::default();
+        self.ticked = Instant::now();
+    }
+
+    pub(super) fn replicas(&self) -> u32 {
+        self.outcome.steps.last().unwrap().0
+    }
+
+    /// Returns whether any scale-up has named the result since the last new pod became Ready.
+    pub(super) async fn has_scaled_on_evidence(&self) -> bool {
+        let decisions = self.env.status("web").await.decisions;
+        decisions.iter().any(|it| it.contains("Ready, the result is"))
+    }
+
+    /// Turns the oldest pod unready.
+    pub(super) async fn fail_old_pod(&mut self) {
+        let (name, _) = self.created.iter().min_by_key(|(_, created)| **created).unwrap();
+        let patch = Patch::Strategic(json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}}));
+        let pods = self.env.api("Pod");
+        pods.patch_status(name, &PatchParams::default(), &patch).await.unwrap();
+        self.failed = 1;
+    }
+
+    /// Raises the load to that of `needed` pods, and serves it until the query's result is acceptable again.
+    pub(super) async fn serve(&mut self, needed: u32) {
+        self.rate = load_of(needed);
+        self.serve_until(async |it| {
+            it.p95 <= ACCEPTED && it.env.prometheus.value(&it.query).await.unwrap() <= ACCEPTED
+        })
+        .await;
+    }
+
+    pub(super) async fn serve_for(&mut self, scrapes: u64) {
+        let end = self.env.exporter.scrapes() + scrapes;
+        self.serve_until(async |it| it.env.exporter.scrapes() >= end).await;
+    }
+
+    pub(super) async fn serve_until(&mut self, is_done: impl AsyncFn(&Self) -> bool) {
+        let deadline = Instant::now() + 80 * self.scrape + DEADLINE;
+        let mut ticks = tokio::time::interval(self.scrape / 5);
+        loop {
+            ticks.tick().await;
+            self.run_pods().await;
+            self.record_replicas().await;
+            if is_done(self).await {
+                return;
+            }
+            if Instant::now() > deadline {
+                let summary = self.env.status("web").await.summary;
+                panic!("{:?}: {summary:?}", self.outcome);
+            }
+        }
+    }
+
+    /// Shares the load among the pods that have started, and removes their scheduling gates. They then become Ready.
+    async fn run_pods(&mut self) {
+        let api = self.env.api("Pod");
+        let mut serving = 0;
+        let mut due = Vec::new();
+        for pod in api.list(&ListParams::default()).await.unwrap() {
+            let next = (self.created.len(), Instant::now());
+            let (position, created) = *self.created.entry(pod.name_any()).or_insert(next);
+            let has_started = created.elapsed() + self.scrape / 10 >= self.startup * self.scrape;
+            if !pod.data["spec"]["schedulingGates"].is_array() {
+                serving += 1;
+            } else if position < 3 || has_started && !self.stuck.contains(&position) {
+                serving += 1;
+                due.push(pod.name_any());
+            }
+        }
+        self.export(serving - self.failed);
+        let patch = Patch::Merge(json!({"spec": {"schedulingGates": null}}));
+        for name in due {
+            api.patch(&name, &PatchParams::default(), &patch).await.unwrap();
+        }
+    }
+
+    /// Exports exponentially distributed latencies.
+    fn export(&mut self, pods: u32) {
+        let elapsed = std::mem::replace(&mut self.ticked, Instant::now()).elapsed();
+        self.outcome.elapsed += elapsed;
+        if self.p95 > ACCEPTED {
+            self.outcome.above_target += elapsed;
+        }
+        let rate = self.rate;
+        self.p95 = self.curve.p95(rate / f64::from(pods.max(1))) + self.database;
+        let mean = self.p95 / 20_f64.ln();
+        let set = |suffix: &str, rate| self.env.exporter.set_rate(&format!("{HISTOGRAM}_{suffix}"), rate);
+        for bound in [
+            "0.1", "0.25", "0.4", "0.5", "0.6", "0.75", "1", "1.5", "2.5", "5", "10", "+Inf",
+        ] {
+            let share = 1.0 - (-bound.parse::<f64>().unwrap() / mean).exp();
+            set(&format!(r#"bucket{{le="{bound}"}}"#), rate * share);
+        }
+        set("count", rate);
+        set("sum", rate * mean);
+    }
+
+    /// Adds the replica count to the outcome, and exports it as kube-state-metrics does.
+    async fn record_replicas(&mut self) {
+        let replicas = self.env.replicas("Deployment", "web").await;
+        let series = r#"kube_deployment_spec_replicas{deployment="web"}"#;
+        self.env.exporter.set(series, replicas.into());
+        self.outcome.steps.push((replicas, self.outcome.elapsed));
+        self.outcome.steps.dedup_by_key(|(count, _)| *count);
+    }
+}
+
+/// Returns the requests per second that keep this many pods just below the target value.
+pub(super) fn load_of(pods: u32) -> f64 {
+    48.5 * f64::from(pods)
+}
