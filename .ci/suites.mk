@@ -222,7 +222,7 @@ replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Pr
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
 
 .PHONY: latency-numbers
-latency-numbers: binaries ## Measure how a latency target follows a step of the load, at real speed (about 15 minutes)
+latency-numbers: binaries ## Measure how a latency target follows a step of the load, at real speed (about 25 minutes)
 	$(SUITE) --nocapture time_of_a_scale_up_on_latency
 
 .PHONY: source-numbers

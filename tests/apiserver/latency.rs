@@ -168,6 +168,7 @@ enum Pods {
     Healthy,
     Slow,
     SlowAfterSmallStep,
+    OneByOne,
     OldOneFails,
     NewOneNeverStarts,
 }
@@ -178,6 +179,7 @@ async fn measure((curve, needed, range, pods): (Curve, u32, &str, Pods), checks:
     let mut service = Service::start(curve, 15, CALM, &spec).await;
     match pods {
         Pods::Healthy => {}
+        Pods::OneByOne => service.spacing = 2,
         Pods::Slow => service.startup = 12,
         Pods::SlowAfterSmallStep => {
             service.startup = 12;
@@ -197,7 +199,7 @@ async fn measure((curve, needed, range, pods): (Curve, u32, &str, Pods), checks:
 }
 
 #[tokio::test]
-#[ignore = "takes 20 minutes: make latency-numbers"]
+#[ignore = "takes 25 minutes: make latency-numbers"]
 async fn time_of_a_scale_up_on_latency() {
     let mut cases = vec![
         (Curve::Linear, 6, "[5m]", Pods::Healthy),
@@ -205,6 +207,8 @@ async fn time_of_a_scale_up_on_latency() {
         (Curve::Steep, 6, "[5m]", Pods::Healthy),
         (Curve::Steep, 14, "[5m]", Pods::Healthy),
         (Curve::Steep, 14, "[5m]", Pods::Slow),
+        (Curve::Steep, 14, "[5m]", Pods::SlowAfterSmallStep),
+        (Curve::Steep, 14, "[5m]", Pods::OneByOne),
     ];
     for range in ["[5m]", "[1m]"] {
         cases.push((Curve::Steep, 6, range, Pods::SlowAfterSmallStep));
@@ -214,7 +218,13 @@ async fn time_of_a_scale_up_on_latency() {
     let compare = async |case| {
         let (ours, plain) = Box::pin(join(measure(case, "Enabled"), measure(case, "Disabled"))).await;
         println!("{case:?}: {ours:.0?}\n  with the formula of the HPA: {plain:.0?}");
-        ours.peak() < plain.peak()
+        let is_as_promised = match case {
+            (_, 6, _, Pods::SlowAfterSmallStep) => ours.seconds_until(6) <= 90 && ours.peak() <= 9,
+            (.., Pods::OldOneFails) => ours.seconds_until(12) - ours.seconds_until(4) <= 120,
+            (.., Pods::NewOneNeverStarts) => ours.peak() == 7,
+            _ => true,
+        };
+        is_as_promised && ours.peak() < plain.peak()
     };
-    assert_eq!(join_all(cases.into_iter().map(compare)).await, [true; 11]);
+    assert_eq!(join_all(cases.into_iter().map(compare)).await, [true; 13]);
 }

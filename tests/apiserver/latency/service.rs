@@ -44,6 +44,9 @@ pub(super) struct Service {
     pub(super) database: f64,
     /// The number of scrapes in which a pod starts.
     pub(super) startup: u32,
+    /// The fewest scrapes between the starts of two pods.
+    pub(super) spacing: u32,
+    last_start: Instant,
     /// The pods that do not start, as positions in the order of their creation.
     pub(super) stuck: std::ops::Range<usize>,
     /// The position and the creation time of each pod, by name.
@@ -66,6 +69,16 @@ pub(super) struct Outcome {
 impl Outcome {
     pub(super) fn counts(&self) -> Vec<u32> {
         self.steps.iter().map(|(count, _)| *count).collect()
+    }
+
+    /// Returns the seconds after which at least `replicas` were requested.
+    pub(super) fn seconds_until(&self, replicas: u32) -> u64 {
+        self.steps
+            .iter()
+            .find(|(count, _)| *count >= replicas)
+            .unwrap()
+            .1
+            .as_secs()
     }
 
     pub(super) fn peak(&self) -> u32 {
@@ -100,6 +113,8 @@ impl Service {
             rate,
             database: 0.0,
             startup: 2,
+            spacing: 0,
+            last_start: Instant::now(),
             stuck: 0..0,
             created: HashMap::new(),
             failed: 0,
@@ -180,11 +195,13 @@ impl Service {
         for pod in api.list(&ListParams::default()).await.unwrap() {
             let next = (self.created.len(), Instant::now());
             let (position, created) = *self.created.entry(pod.name_any()).or_insert(next);
-            let has_started = created.elapsed() + self.scrape / 10 >= self.startup * self.scrape;
+            let has_started = created.elapsed() + self.scrape / 10 >= self.startup * self.scrape
+                && self.last_start.elapsed() + self.scrape / 10 >= self.spacing * self.scrape;
             if !pod.data["spec"]["schedulingGates"].is_array() {
                 serving += 1;
             } else if position < 3 || has_started && !self.stuck.contains(&position) {
                 serving += 1;
+                self.last_start = Instant::now();
                 due.push(pod.name_any());
             }
         }

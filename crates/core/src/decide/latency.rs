@@ -5,8 +5,8 @@ use crate::decision::{Basis, Proposal};
 use crate::{Cause, MetricPolicy, Replicas, Target};
 
 impl Pipeline<'_> {
-    /// Returns the proposal, lowered to that of the time since the last new pod became Ready, and to the limit for
-    /// unready replicas. It is not lowered below the current count.
+    /// Returns the replicas that the evidence supports, plus replacements for failed pods, but at least the current count.
+    /// While pods start, limits them to twice the Ready replicas plus those replacements.
     pub(super) fn limit_latency(&mut self, metric: &MetricPolicy, target: Target, proposal: Proposal) -> Proposal {
         let mut findings = self.trail.findings.iter().enumerate();
         let found = findings.find_map(|(index, finding)| match finding.cause {

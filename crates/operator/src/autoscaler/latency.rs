@@ -7,6 +7,9 @@ use jiff::{SignedDuration, Timestamp};
 /// The shortest duration of the timer that ends a wait. A short range alone would end it while pods still start.
 const MIN_TIMER: SignedDuration = SignedDuration::from_mins(5);
 
+/// The time in which evidence usually comes: three scrapes of 15 seconds, and an evaluation.
+const USUAL_WAIT: SignedDuration = SignedDuration::from_mins(1);
+
 /// The scale-ups and their pods, as they concern one latency metric.
 #[derive(Debug, Default)]
 pub(crate) struct LatencyState {
@@ -51,21 +54,27 @@ impl LatencyState {
             self.scaled_at = scaled_at;
             self.awaits_pods = true;
             // The timer allows only one step.
-            self.waits_since
-                .take_if(|since| scaled_at >= since.checked_add(timer).ok());
+            if let (Some(at), Some(since)) = (scaled_at, self.waits_since)
+                && at.duration_since(since) >= timer
+            {
+                self.end_wait();
+            }
         }
-        self.observe_ready(ready.min(replicas), replicas, now);
+        if ready >= replicas || !self.is_evidence_overdue(now) {
+            self.observe_ready(ready.min(replicas), replicas, now);
+        }
 
         let scaled_at = self.scaled_at?;
         let ready_for = self.ready_at.filter(is_recent).map(|at| now.duration_since(at));
-        let mut needs_evidence = ready_for.is_some_and(|time| time < range);
-        if needs_evidence {
-            // Another metric or writer that keeps adding pods must not hold this metric forever.
-            let since = *self.waits_since.get_or_insert(now);
-            needs_evidence = is_recent(&since) || scaled_at < since;
+        if ready_for.is_some_and(|time| time < range) {
+            self.waits_since.get_or_insert(now);
         } else {
             self.end_wait();
         }
+        // A scale-up during the wait comes from another metric or writer, which must not hold this metric forever.
+        let needs_evidence = self
+            .waits_since
+            .is_some_and(|since| is_recent(&since) || scaled_at < since);
         let is_starting = ready < replicas && (ready_for.is_some() || is_recent(&scaled_at));
         (needs_evidence || is_starting).then_some(OutdatedRange {
             ready_for,
@@ -76,6 +85,15 @@ impl LatencyState {
     /// Records that the metric has evidence, or needs none.
     pub(crate) const fn end_wait(&mut self) {
         self.waits_since = None;
+    }
+
+    /// Returns whether pods become Ready so quickly one after another that each has discarded the samples before they were
+    /// evidence. The next ones are then noticed only after the evidence.
+    fn is_evidence_overdue(&self, now: Timestamp) -> bool {
+        let (Some(since), Some(ready_at)) = (self.waits_since, self.ready_at) else {
+            return false;
+        };
+        now.duration_since(since) >= USUAL_WAIT && now.duration_since(ready_at) < USUAL_WAIT
     }
 
     /// Detects new pods. After the first rise that follows a scale-up, only a new peak counts. Otherwise a pod that keeps
@@ -109,6 +127,8 @@ mod tests {
     #[case::short_range_while_pods_start(1, "15 3/7 !, 180 4/7 0, 240 4/7 60!, 465 4/7 285!, 480 4/7 free")]
     #[case::each_pod_restarts_the_timer(5, "30 4/7 0, 200 5/7 0, 400 7/7 0, 685 7/7 285")]
     #[case::evidence_lasts_while_more_pods_start(5, "30 7/7 0, 75 7/7 45 evidence, 90 7/9 60, 105 9/9 0")]
+    #[case::one_pod_after_another(5, "30 4/9 0, 60 5/9 0, 90 6/9 30, 105 6/9 45 evidence, 120 7/9 0")]
+    #[case::last_pod_always_counts(5, "30 4/6 0, 60 5/6 0, 90 6/6 0")]
     #[case::old_pod_fails(5, "15 2/7 !, 30 6/7 0, 75 6/7 45")]
     #[case::all_old_pods_fail(5, "15 0/6 !, 30 3/6 0, 75 3/6 45")]
     #[case::pod_fails_and_recovers(5, "30 7/7 0, 45 6/7 15, 60 7/7 30, 75 6/7 45, 90 7/7 60")]
