@@ -29,6 +29,9 @@ pub enum Fault {
     HangUp,
     /// Forwards the request after this delay.
     Slow(Duration),
+    /// Responds with 204 at once, and forwards the request after this delay, like a queue in front of a remote write
+    /// receiver. Unlike with `Slow`, the sender does not wait, so all samples are equally late.
+    Queued(Duration),
     /// Forwards the request once the gate is open.
     Held(Gate),
     /// Returns a fixed response, such as an HTML page with status 200, or a 503.
@@ -111,6 +114,13 @@ impl Fault {
             Self::Slow(delay) => {
                 tokio::time::sleep(delay).await;
                 forward(request, upstream).await
+            }
+            Self::Queued(delay) => {
+                tokio::spawn(async move {
+                    tokio::time::sleep(delay).await;
+                    forward(request, upstream).await
+                });
+                respond(StatusCode::NO_CONTENT, "text/plain", "")
             }
             Self::Held(gate) => {
                 gate.pass().await;
