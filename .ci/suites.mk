@@ -66,7 +66,7 @@ extended-model: toolchain
 
 extended-apiserver: test-programs
 	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
-		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations::) $(FILTER)
+		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
 
 .PHONY: test-isolation
 test-isolation: prerequisites ## Test that the namespaces and cgroups of real nodes leave nothing behind (needs root)
@@ -224,6 +224,11 @@ replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Pr
 .PHONY: latency-numbers
 latency-numbers: binaries ## Measure how a latency target follows a step of the load, at real speed (about 25 minutes)
 	$(SUITE) --nocapture time_of_a_scale_up_on_latency
+
+.PHONY: reaction-numbers
+reaction-numbers: binaries ## Measure how soon the README's autoscaler and the HPA follow a tripled request rate, and test it with rollouts, failed scrapes and late samples (about 16 minutes)
+	@# The tests mostly wait, so all run at once. Each of about 900 pods has an exporter with its own port.
+	ulimit -Sn 4096 && $(SUITE) --nocapture --test-threads 3 reaction::$(FILTER)
 
 .PHONY: source-numbers
 source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)

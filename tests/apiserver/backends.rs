@@ -12,7 +12,7 @@ pub(crate) mod healthy;
 pub(crate) mod lost;
 mod pods;
 pub(crate) mod store;
-mod watch;
+pub(crate) mod watch;
 mod workload;
 pub(crate) mod zero;
 

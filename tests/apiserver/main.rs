@@ -31,6 +31,7 @@ mod per_pod;
 mod plugin;
 mod queue;
 mod rbac;
+mod reaction;
 mod ready_policy;
 mod real_queues;
 mod recipes;

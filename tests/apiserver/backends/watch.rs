@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 
 /// Spawns a task that calls `handle` for each selected object and for each later change. The second argument of
 /// `handle` is false if the object was deleted.
-pub(super) fn watch<K>(api: Api<K>, selector: &str, mut handle: impl FnMut(K, bool) + Send + 'static)
+pub(crate) fn watch<K>(api: Api<K>, selector: &str, mut handle: impl FnMut(K, bool) + Send + 'static)
 where
     K: Resource + Clone + Debug + DeserializeOwned + Send + 'static,
 {
