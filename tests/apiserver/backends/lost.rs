@@ -253,6 +253,8 @@ pub(super) async fn range_is_too_short(backend: Backend) {
     let web = start(backend, Setup::serving(290.0)).await;
     let query = format!("{} or vector(0)", REQUEST_RATE.replace("[20s]", "[1s]"));
     if backend == Backend::VictoriaMetrics {
+        // Its samples take a few seconds to become readable, which is longer than this range.
+        let query = query.replace("[1s]", "[1s] offset 10s");
         web.set_load(LOW);
         web.wait_result(&query, |load| load < Some(100.0)).await;
         web.autoscale(2, metric(&query)).await;
