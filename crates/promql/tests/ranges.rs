@@ -110,6 +110,7 @@ async fn r41_empty_result_counts_as_zero_only_with_enough_samples() {
         ("sum(rate(begun[5m]))", "Missing TooFewSamples"),
         ("sum(rate(slow_late[2m]))", "Missing LateSamples"),
         ("sum(max_over_time(slow_late[1m]))", "Missing LateSamples"),
+        ("sum(rate(slow[90s]) > 5)", "Missing ShortRange"),
         ("sum(rate(slow[2m]) > 5)", "Missing"),
         ("sum(max_over_time(slow[1m]) < 0)", "Missing"),
         ("sum(rate(slow_ended[1m]))", "Missing"),

@@ -27,7 +27,8 @@ pub(super) async fn prove<S: Store>(
     // arrives.
     let needs_up = !(matches!(reading, Reading::NotANumber { .. }) && selectors.iter().all(is_fresh));
     has_lost_nothing(store, plan, &selectors, needs_up, context).await?;
-    let too_few = ranges::find_too_few_samples(store, &selectors, false, context).await;
+    // Check it like a total, because a few series may have gained a rate between the query and the probe.
+    let too_few = ranges::find_too_few_samples(store, &selectors, true, context).await;
     if let Some(cause) = too_few.map_err(Cause::ProbeFailed)? {
         return Err(cause);
     }
