@@ -100,6 +100,8 @@ async fn r35_cap_that_is_counted_twice_causes_no_scale_up() {
     let operator = env.operator().await;
     let mut fields = scaling_on("vector(100)", &json!({"averageValue": 1}));
     fields["maxReplicasFrom"] = json!({"query": "sum(load)"});
+    // The interval limits the timeout of the probes, after which the uncorrected result counts.
+    fields["intervalSeconds"] = json!(4);
     env.create(&env.beta("Deployment", "web", fields)).await;
     env.wait_wanted("Deployment", "web", 3).await;
 

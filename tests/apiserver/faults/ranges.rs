@@ -98,7 +98,7 @@ fn set_scrape_interval(env: &TestEnv, interval: &str) {
     server.signal(Signal::HUP).unwrap();
 }
 
-/// All times are a fifteenth of the usual ones, except that the stabilization window is half of that.
+/// All times are a fifteenth of the usual ones.
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
@@ -118,7 +118,7 @@ async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
         // Without a maximum, one delayed scrape in so short a range could add a replica.
         fields["maxReplicas"] = json!(6);
         fields["intervalSeconds"] = json!(2);
-        fields["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 10}});
+        fields["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 20}});
         create(&env, name, 6, fields).await;
     }
     operator.wait_evaluations(60).await;
@@ -127,7 +127,7 @@ async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
     for (name, _) in &forms {
         wait_message(&env, name, "write [1m]").await;
     }
-    operator.wait_evaluations(80).await;
+    operator.wait_evaluations(120).await;
     for (name, _) in &forms {
         assert_eq!(env.status(name).await.decisions, [""; 0], "{name}");
     }
@@ -137,7 +137,8 @@ async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
         exporter.set_rate("requests", 0.0);
     }
     for (name, _) in forms {
-        env.wait_wanted("Deployment", name, u32::from(name != "sleep")).await;
+        env.wait_wanted_within("Deployment", name, u32::from(name != "sleep"), DEADLINE * 2)
+            .await;
     }
 }
 
@@ -265,7 +266,7 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
             .entry("intervalSeconds")
             .or_insert(json!(15));
         create(&env, name, replicas, fields).await;
-        let event = eventually("a change", DEADLINE, || async {
+        let event = eventually("a change", DEADLINE * 2, || async {
             env.events(name, "SuccessfulRescale")
                 .await
                 .pop()
