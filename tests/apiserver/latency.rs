@@ -220,8 +220,10 @@ async fn time_of_a_scale_up_on_latency() {
         println!("{case:?}: {ours:.0?}\n  with the formula of the HPA: {plain:.0?}");
         let is_as_promised = match case {
             (_, 6, _, Pods::SlowAfterSmallStep) => ours.seconds_until(6) <= 90 && ours.peak() <= 9,
-            (.., Pods::OldOneFails) => ours.seconds_until(12) - ours.seconds_until(4) <= 120,
-            (.., Pods::NewOneNeverStarts) => ours.peak() == 7,
+            // The step after the first 6 or 7 replicas must not wait for the timer's five minutes.
+            (.., Pods::OldOneFails) => ours.seconds_until(8) - ours.seconds_until(6) <= 150,
+            // Seven replicas have six Ready pods, so no step may follow.
+            (.., Pods::NewOneNeverStarts) => ours.counts().iter().filter(|count| **count >= 7).count() == 1,
             _ => true,
         };
         is_as_promised && ours.peak() < plain.peak()
