@@ -41,6 +41,7 @@ impl Tls {
             return Err(TlsError::Authorities);
         }
         use_ring();
+        #[expect(deprecated, reason = "`use_ring` has installed the provider that it needs")]
         let config = ClientConfig::builder().with_root_certificates(trusted);
         let mut config = match own {
             Some((certificate, key)) => {
@@ -138,6 +139,7 @@ impl From<&rustls::Error> for HandshakeFailure {
 pub(crate) fn use_ring() {
     if CryptoProvider::get_default().is_none() {
         // This fails only if another thread has just installed a provider, which is fine.
+        #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
         let _ = ring::default_provider().install_default();
     }
 }

@@ -31,6 +31,7 @@ async fn main() -> ExitCode {
 
 async fn start(args: Args) -> anyhow::Result<()> {
     // Install the process-wide crypto provider before any TLS connection is made.
+    #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
     let installed = rustls::crypto::ring::default_provider().install_default();
     installed.ok().context("failed to install the rustls crypto provider")?;
     Box::pin(run(args)).await?;

@@ -94,6 +94,7 @@ impl Server {
 }
 
 fn server_config(serving: &Leaf, clients: &Authority) -> Arc<ServerConfig> {
+    #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
     let provider = Arc::new(ring::default_provider());
     let mut roots = RootCertStore::empty();
     roots.add(clients.certificate.der().clone()).unwrap();

@@ -186,6 +186,7 @@ impl Certificates {
     pub(crate) fn server_config(&self) -> Arc<ServerConfig> {
         let certificate = CertificateDer::from_pem_file(self.serving_file());
         let key = PrivateKeyDer::from_pem_file(self.serving_key_file());
+        #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .expect("ring knows the default versions of TLS")

@@ -34,6 +34,7 @@ fn with_pool_size(idle: usize, authority: Option<&[u8]>) -> Client {
 
 /// Installs ring as the process's TLS provider unless one is installed, because kube panics if the choice is ambiguous.
 pub fn install_crypto_provider() {
+    #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
     let _ = rustls::crypto::ring::default_provider().install_default();
 }
 

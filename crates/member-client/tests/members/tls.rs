@@ -24,6 +24,7 @@ const LIST: &str = "POST /v3/cluster/member/list";
 
 /// Returns an acceptor that presents `serving`, and requires a client certificate from the CA `clients`.
 fn acceptor(serving: &Issued, clients: &Authority) -> TlsAcceptor {
+    #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
     let provider = Arc::new(ring::default_provider());
     let certificate = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
     let mut trusted = RootCertStore::empty();

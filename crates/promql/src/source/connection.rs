@@ -151,6 +151,7 @@ fn client_with_cas(
 fn use_ring() {
     if CryptoProvider::get_default().is_none() {
         // An error only means that another thread has just installed a provider, which is fine.
+        #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
         let _ = ring::default_provider().install_default();
     }
 }
