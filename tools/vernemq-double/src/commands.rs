@@ -48,6 +48,8 @@ pub(crate) enum ValidCommand {
     },
     SessionShow {
         is_only_online: bool,
+        /// The regular expression of `--client_id=~PATTERN`.
+        pattern: String,
         limit: usize,
     },
     SessionDisconnect {
@@ -100,7 +102,9 @@ impl ValidCommand {
                 let flags = ["limit", "client_id", "mountpoint", "statename", "node"];
                 command.only(&[], &flags.map(|flag| (flag, NONE)))?;
                 let limit = command.value_of("limit", NONE).and_then(|limit| limit.parse().ok());
+                let pattern = command.value_of("client_id", NONE).and_then(|id| id.strip_prefix('~'));
                 Ok(Self::SessionShow {
+                    pattern: pattern.unwrap_or_default().to_owned(),
                     is_only_online: command.value_of("statename", NONE) == Some("online"),
                     limit: limit.unwrap_or(100),
                 })
@@ -141,7 +145,11 @@ impl ValidCommand {
                 Outcome::Output(table(state.listeners.iter().map(|row| row.row(online))))
             }
             Self::Listener { verb, at, kind, kill } => change_listener(node, verb, at, kind, kill),
-            Self::SessionShow { is_only_online, limit } => Outcome::Output(session_show(node, is_only_online, limit)),
+            Self::SessionShow {
+                is_only_online,
+                pattern,
+                limit,
+            } => Outcome::Output(session_show(node, is_only_online, &pattern, limit)),
             Self::SessionDisconnect { client } => match client {
                 Some(client) => {
                     crate::clients::disconnect(node, &client).await;
@@ -284,12 +292,14 @@ fn change_listener(node: &Node, verb: Verb, at: Option<(String, u16)>, kind: &'s
 }
 
 /// Renders this node's sessions. VerneMQ lists those of all nodes, unless `--node` names one.
-fn session_show(node: &Node, is_only_online: bool, limit: usize) -> Value {
+fn session_show(node: &Node, is_only_online: bool, pattern: &str, limit: usize) -> Value {
+    let pattern = regex_lite::Regex::new(pattern);
     let state = node.state();
     let queues = state
         .queues
         .iter()
-        .filter(|(_, queue)| queue.is_online || !is_only_online);
+        .filter(|(_, queue)| queue.is_online || !is_only_online)
+        .filter(|(client, _)| pattern.as_ref().is_ok_and(|pattern| pattern.is_match(client)));
     let rows = queues.take(limit).map(|(client, queue)| {
         json!({"client_id": client, "is_online": queue.is_online, "mountpoint": "", "peer_host": null, "peer_port": null, "user": null})
     });

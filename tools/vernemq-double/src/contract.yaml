@@ -150,6 +150,35 @@
   ask: {path: "/api/v1/session/disconnect?client-id=c1%3D", status: 200}
   later:
   - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: [{client_id: c1}]}}
+- name: plus signs, and leading or repeated equals signs, select no other client
+  source: ["clique/clique_parser.erl:parse_kv_args"]
+  verified: true
+  given: [{online: {at: a, client: "c=1"}}, {online: {at: a, client: "=c=1"}}, {online: {at: a, client: "c==1"}}, {online: {at: a, client: "c+=1"}}]
+  ask: {path: "/api/v1/session/disconnect?client-id=%3Dc%3D1", status: 200}
+  later:
+  - ask: {path: "/api/v1/session/disconnect?client-id=c%3D%3D1", status: 200}
+  - ask: {path: "/api/v1/session/disconnect?client-id=c%2B%3D1", status: 200}
+  - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: [{client_id: "c=1"}]}}
+- name: session show applies the profile's patterns before its limit
+  source: ["vmq_info_cli.erl:vmq_ql_callback", "vmq_ql_query.erl:eval_op"]
+  verified: true
+  given: [{online: {at: a, client: "a b"}}, {online: {at: a, client: "/a"}}, {online: {at: a, client: "m+n/o="}}, {online: {at: a, client: "zä"}}]
+  ask: {path: /api/v1/listener/show, status: 200}
+  later:
+  - ask:
+      path: "/api/v1/session/show?--client_id&--mountpoint&--client_id=~%5CA%5B-a-zA-Z0-9_.%3A%40%2B%5Cx3d%5D%2B%28%2F%5B-a-zA-Z0-9_.%3A%40%2B%5Cx3d%5D%2B%29%2A%5Cz&--mountpoint=~%5CA%5Cz&--statename=online&--node={a}&--limit=2"
+      json: {table: [{client_id: "m+n/o=", mountpoint: ""}]}
+- name: after a soft leave, a node still counts and disconnects its clients
+  source: ["vmq_ranch_config.erl:stop_all_mqtt_listeners"]
+  verified: true
+  nodes: 2
+  given: [{online: {at: a, client: c1}}, {online: {at: a, client: c2}}]
+  ask: {path: "/api/v1/cluster/leave?node={a}", status: 200}
+  later:
+  - ask: {path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, all_conns: 2}}}}
+  - ask: {path: "/api/v1/session/disconnect?client-id=c1", status: 200}
+  - ask: {path: /api/v1/listener/show, json: {table: {<some>: {type: mqtt, all_conns: 1}}}}
+  - ask: {path: "/api/v1/session/show?--client_id&--mountpoint&--statename=online&--node={a}&--limit=500", json: {table: [{client_id: c2}]}}
 
 # Health, status, metrics.
 - name: a ping only shows that the process is running
