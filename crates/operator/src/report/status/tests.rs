@@ -1,7 +1,9 @@
 use std::time::Duration;
 
+use autoscaler_core::membership::Operation;
 use autoscaler_core::{
-    Evidence, Failure, FailureClass, MetricReading, Observation, Quantity, Reading, Replicas, Standing, decide,
+    Evidence, Failure, FailureClass, MetricReading, Observation, PartialCause, Quantity, Reading, Replicas, Standing,
+    decide,
 };
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -309,4 +311,30 @@ fn status_shows_the_stored_replica_count_if_admission_control_alters_a_scale_up(
 /// Returns whether `next` is worth a write while the API server is idle.
 fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
     change::is_worth_writing(stored, next, refresh_before(now, std::time::Duration::ZERO))
+}
+
+#[rstest]
+#[case::before_the_commit("leave:draining:0", "ScaleDownBlockedByMetric")]
+#[case::after_the_commit("leave:draining:1:committed", "AwaitingSamples")]
+fn missing_samples_cause_no_warning_once_the_leaving_member_may_have_stopped(
+    #[case] phase: &str,
+    #[case] reason: &str,
+) {
+    let mut autoscaler = autoscaler(&json!({}));
+    let record = format!(
+        "1 {phase} id=x epoch=1 target=t-1 size=3>2>2 floor=1 member=2/uid-2/web-2 with=uid-0 reached=2 digest=d \
+         step=soft/rup step=hard/c began=1795348773500 since=1795348774500"
+    );
+    autoscaler
+        .membership
+        .update_operation(Operation::decode(&record).unwrap());
+    let reading = Reading::Partial {
+        value: Quantity::from_units(100),
+        cause: PartialCause::FewerSeries { now: 2, before: 3 },
+    };
+    let acted = held(decided(&mut autoscaler, reading, at(1)));
+    assert_eq!(
+        reason_of(&after(&autoscaler, &acted, at(1)), "ScalingLimited"),
+        pair("True", reason)
+    );
 }
