@@ -1500,7 +1500,7 @@ spec:
                     type: integer
                 type: object
               rebalance:
-                description: "The requests that move clients to new members, for autoscalers with spec.rebalance. Default: none."
+                description: "The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none."
                 type: object
                 required:
                 - clients
@@ -1511,7 +1511,8 @@ spec:
                     description: >-
                       The query for the IDs of clients that are connected to this member. It returns
                       at most 500 texts. The operator skips an ID with characters other than ASCII
-                      letters, digits and `-_.:/@`.
+                      letters, digits and `-_.:/@+=`. The member should leave those out, because they would
+                      fill the list.
                     type: object
                     required:
                     - expr
@@ -1677,6 +1678,90 @@ spec:
                               maxLength: 1024
                         maxItems: 16
                         minItems: 1
+                  fallbackClients:
+                    description: "The query that is used if `clients` returns no ID, for versions of the application that lack the filter of that query. Default: none."
+                    type: object
+                    required:
+                    - expr
+                    - http
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        type: string
+                        maxLength: 512
+                        minLength: 1
+                      http:
+                        description: The request to the member.
+                        type: object
+                        required:
+                        - path
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          method:
+                            description: The HTTP method. Default GET.
+                            type: string
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                          path:
+                            description: A template for the URL path, without the query string.
+                            type: string
+                            maxLength: 1024
+                            minLength: 1
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - name
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  type: string
+                                  maxLength: 1024
+                                  minLength: 1
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  type: string
+                                  maxLength: 1024
+                            maxItems: 16
+                            minItems: 1
+              moveClients:
+                description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if clients remain. Default: no such step."
+                type: object
+                required:
+                - before
+                - clientsPerSecond
+                - waitSeconds
+                properties:
+                  before:
+                    description: >-
+                      Name of the drain step that follows. An earlier step must make the member
+                      refuse new clients, and no earlier step may commit.
+                    type: string
+                    maxLength: 63
+                    minLength: 1
+                  clientsPerSecond:
+                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32."
+                    type: integer
+                    maximum: 32
+                    minimum: 1
+                  waitSeconds:
+                    description: "The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer than a client takes to reconnect."
+                    type: integer
+                    maximum: 240
+                    minimum: 1
             required:
             - drained
             - member

@@ -972,7 +972,9 @@ spec:
                     maxLength: 32768
                     type: string
                   since:
-                    description: When this phase began.
+                    description: >-
+                      When this phase began or, in the step `move`, when its progress was last
+                      recorded.
                     format: date-time
                     type: string
                 required:
@@ -1046,6 +1048,22 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              rebalance:
+                description: "With spec.rebalance: the times of past rebalances."
+                type: object
+                properties:
+                  lastTime:
+                    description: >-
+                      When the last rebalance began, if it has ended and no leave was aborted since.
+                      Another one is due if this field is missing, or if a member has started since.
+                    type: string
+                    format: date-time
+                  lastTimeAfterRestart:
+                    description: >-
+                      When the last rebalance began that a member's restart had caused. Restarts
+                      cause at most one an hour.
+                    type: string
+                    format: date-time
             type: object
             default:
               observedGeneration: -1
@@ -2441,7 +2459,7 @@ spec:
                 - Enabled
                 - Disabled
               rebalance:
-                description: "Moves connected clients to the new members, once after each scale-up. The operator disconnects clients of the fullest member until it has at most 20 percent more connections than the mean. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: no client is moved."
+                description: "Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the field is added. The operator disconnects clients of the fullest member until every member has 0.5 to 1.2 times the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: only the clients of a leaving member are moved."
                 type: object
                 properties:
                   clientsPerSecond:
@@ -2855,7 +2873,9 @@ spec:
                     maxLength: 32768
                     type: string
                   since:
-                    description: When this phase began.
+                    description: >-
+                      When this phase began or, in the step `move`, when its progress was last
+                      recorded.
                     format: date-time
                     type: string
                 required:
@@ -2929,6 +2949,22 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              rebalance:
+                description: "With spec.rebalance: the times of past rebalances."
+                type: object
+                properties:
+                  lastTime:
+                    description: >-
+                      When the last rebalance began, if it has ended and no leave was aborted since.
+                      Another one is due if this field is missing, or if a member has started since.
+                    type: string
+                    format: date-time
+                  lastTimeAfterRestart:
+                    description: >-
+                      When the last rebalance began that a member's restart had caused. Restarts
+                      cause at most one an hour.
+                    type: string
+                    format: date-time
               currentCPUUtilizationPercentage:
                 description: Only in a HorizontalPodAutoscaler. Ignored.
                 x-kubernetes-preserve-unknown-fields: true

@@ -93,8 +93,8 @@ spec:
           - {name: port, value: $(item.port)}
         refusedWhen: status in [400, 401, 403, 404, 405]
       endsWithPod: true
-  # Disconnects the clients, moves the queues, leaves the cluster and stops the node. It is sent only once, because a
-  # second call would start a second migration.
+  # Disconnects the remaining clients, moves the queues, leaves the cluster and stops the node. It is sent only once,
+  # because a second call would start a second migration.
   - name: hard
     commits: true
     doneWhen:
@@ -111,6 +111,9 @@ spec:
         - {name: --timeout, value: "300"}
       okWhen: json.type == 'text' && json.text == 'Done'
       refusedWhen: status in [400, 401, 403, 404, 405]
+  # The step `move`. `hard` assigns each queue to a random broker, while its reconnecting client claims it for another
+  # (vmq_reg.erl). With thousands of clients, that keeps them offline for minutes, and loses messages.
+  moveClients: {before: hard, clientsPerSecond: 32, waitSeconds: 30}
   drained:
     expr: "!(leaving.name in members)"
   progress:
@@ -133,7 +136,22 @@ spec:
       expr: json.table.map(row, row.type in ['mqtt', 'mqtts', 'mqttws', 'mqttwss'], row.all_conns)
     # --is_online=true would also match sessions that are moving away. A disconnect applies to the default mountpoint, so
     # an ID from another mountpoint would select a different client.
+    # The order of the list never changes, so without the two patterns, clients that cannot be moved would fill it. A
+    # flag's value cannot contain an equals sign, so the pattern has \x3d.
     clients:
+      http:
+        path: /api/v1/session/show
+        query:
+        - {name: --client_id}
+        - {name: --mountpoint}
+        - {name: --client_id, value: '~\A[-a-zA-Z0-9_.:@+\x3d]+(/[-a-zA-Z0-9_.:@+\x3d]+)*\z'}
+        - {name: --mountpoint, value: '~\A\z'}
+        - {name: --statename, value: online}
+        - {name: --node, value: $(member.name)}
+        - {name: --limit, value: "500"}
+      expr: json.table.map(row, row.mountpoint == '', row.client_id)
+    # Before VerneMQ 2.0, a pattern matches no client.
+    fallbackClients:
       http:
         path: /api/v1/session/show
         query:

@@ -14,6 +14,7 @@ mod installed;
 mod manual;
 mod member_cluster;
 mod midway;
+mod move_clients;
 mod numbers;
 mod overtaken;
 mod panels;

@@ -66,5 +66,7 @@ pub const MAX_HEADER_NAME: usize = 64;
 pub const MAX_ACT_SECONDS: i32 = 60;
 /// The maximum length of a Prometheus source's name, which is a DNS label.
 pub const MAX_SOURCE_NAME: usize = 63;
-/// The largest value of `rebalance.clientsPerSecond`.
-pub(crate) const MAX_CLIENTS_PER_SECOND: i32 = 32;
+/// The largest value of a profile's `moveClients.waitSeconds`.
+pub const MAX_MOVE_WAIT_SECONDS: i32 = 240;
+/// The largest value of `rebalance.clientsPerSecond`, and of a profile's `moveClients.clientsPerSecond`.
+pub const MAX_CLIENTS_PER_SECOND: i32 = 32;

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
-pub use rebalance::{ListQuery, RebalanceRequests};
+pub use rebalance::{ListQuery, MoveClients, RebalanceRequests};
 pub use status::{MembershipProfileStatus, accepted};
 pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 
@@ -128,14 +128,23 @@ pub struct ProfileSpec {
     /// The fields for leaves and joins. In JSON, they are at the top level of the spec.
     #[serde(flatten)]
     pub base: MembershipProfileSpec,
-    /// The requests that move clients to new members, for autoscalers with spec.rebalance. Default: none.
+    /// The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<RebalanceRequests>,
+    /// Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests
+    /// of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if
+    /// clients remain. Default: no such step.
+    #[serde(rename = "moveClients", default, skip_serializing_if = "Option::is_none")]
+    pub move_clients: Option<MoveClients>,
 }
 
 impl From<MembershipProfileSpec> for ProfileSpec {
     fn from(base: MembershipProfileSpec) -> Self {
-        Self { base, rebalance: None }
+        Self {
+            base,
+            rebalance: None,
+            move_clients: None,
+        }
     }
 }
 

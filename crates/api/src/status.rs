@@ -310,7 +310,7 @@ pub struct OperationStatus {
     #[schemars(length(max = MAX_RECORD))]
     pub record: String,
 
-    /// When this phase began.
+    /// When this phase began or, in the step `move`, when its progress was last recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub since: Option<Time>,
@@ -369,7 +369,7 @@ pub struct MembershipStatus {
     pub unrepaired: Vec<i32>,
 }
 
-fn time(_: &mut SchemaGenerator) -> Schema {
+pub(crate) fn time(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "format": "date-time" })
 }
 

@@ -25,7 +25,7 @@ pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
 pub use queries::{BusyPods, MaxReplicasFrom};
 pub(crate) use queue::FORMS as QUEUE_FORMS;
 pub use queue::Queue;
-pub use rebalance::Rebalance;
+pub use rebalance::{Rebalance, RebalanceStatus};
 pub use schedule::{Forecast, Schedule};
 pub use source::{
     ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, MetricIdentifier, ObjectMetric, ObjectReference,

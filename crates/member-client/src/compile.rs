@@ -85,6 +85,7 @@ impl Compiler {
         });
         let forget = self.optional(spec.forget.as_ref(), |compiler, act| compiler.act("spec.forget", act));
         let rebalance = self.optional(whole.rebalance.as_ref(), rebalance::requests);
+        rebalance::validate_move(self, whole);
         let machine = machine::profile(self, spec);
         let (name, port) = access?;
         let (idle, leaving) = subject?;
@@ -104,6 +105,7 @@ impl Compiler {
             progress: progress?,
             forget: forget?,
             rebalance: rebalance?,
+            move_clients: whole.move_clients.clone(),
         })
     }
 

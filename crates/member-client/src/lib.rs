@@ -5,7 +5,7 @@
 //!   `World`.
 //! - [`Members::act`] sends one act (a drain step, its undo, or a request to forget a member) and classifies the
 //!   response.
-//! - [`Members::connections`], [`Members::clients`] and [`Members::disconnect`] send the requests of a rebalance.
+//! - [`Members::connections`], [`Members::clients`] and [`Members::disconnect`] send the requests that move clients.
 //! - [`built_in`] returns a built-in profile.
 //!
 //! This crate makes no decisions, stores nothing, has no Kubernetes client and does not read the wall clock. It never

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::MembershipProfileSpec;
-use autoscaler_api::profile::{Asked, CredentialRule, HttpMethod, Recipient, StepUndo, TlsRule};
+use autoscaler_api::profile::{
+    Asked, CredentialRule, HttpMethod, MoveClients, ProfileSpec, RebalanceRequests, Recipient, StepUndo, TlsRule,
+};
 use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with_pod_start};
 use jiff::Timestamp;
 
@@ -34,6 +36,7 @@ pub(crate) struct Parts {
     pub(crate) progress: Option<CompiledQuestion>,
     pub(crate) forget: Option<ActPart>,
     pub(crate) rebalance: Option<RebalancePart>,
+    pub(crate) move_clients: Option<MoveClients>,
 }
 
 /// A compiled question: a data source, and the expression that evaluates its response.
@@ -99,8 +102,10 @@ pub(crate) struct ActPart {
 
 #[derive(Debug)]
 pub(crate) struct RebalancePart {
+    pub(crate) spec: RebalanceRequests,
     pub(crate) connections: ListPart,
     pub(crate) clients: ListPart,
+    pub(crate) fallback_clients: Option<ListPart>,
     pub(crate) disconnect: Request,
 }
 
@@ -145,7 +150,22 @@ impl Compiled {
         self.0.rebalance.is_some()
     }
 
-    /// Returns the fields for leaves and joins, which an operation stores. The rebalance requests are not among them.
+    /// Returns the settings of the step `move`, if the profile has that step (M24).
+    pub fn move_clients(&self) -> Option<&MoveClients> {
+        self.0.move_clients.as_ref()
+    }
+
+    /// Returns the fields that an operation needs, and therefore stores (M9).
+    pub fn stored_spec(&self) -> ProfileSpec {
+        let mut spec = ProfileSpec::from(self.0.spec.clone());
+        if let (Some(step), Some(requests)) = (&self.0.move_clients, &self.0.rebalance) {
+            spec.move_clients = Some(step.clone());
+            spec.rebalance = Some(requests.spec.clone());
+        }
+        spec
+    }
+
+    /// Returns the profile's fields, except those that move clients.
     pub fn spec(&self) -> &MembershipProfileSpec {
         &self.0.spec
     }

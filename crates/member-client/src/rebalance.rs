@@ -1,4 +1,4 @@
-//! Sends a profile's rebalance requests, which count, list and disconnect the clients of one member (M23).
+//! Sends a profile's rebalance requests, which count, list and disconnect the clients of one member (M23, M24).
 //!
 //! Each error is a message for the status, and never contains a client ID.
 
@@ -21,7 +21,9 @@ pub struct ClientId(String);
 impl ClientId {
     /// Returns `None` if the ID might select another client.
     pub fn new(id: String) -> Option<Self> {
-        let is_plain = id.chars().all(|it| it.is_ascii_alphanumeric() || "-_.:/@".contains(it));
+        let is_plain = id
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || "-_.:/@+=".contains(it));
         // In a URL path, such a segment refers to another path.
         let has_dot_segment = id.split('/').any(|segment| matches!(segment, "" | "." | ".."));
         (is_plain && !has_dot_segment && id.len() <= 256).then_some(Self(id))
@@ -53,7 +55,13 @@ impl RebalanceMember<'_> {
     }
 
     pub(crate) async fn clients(&self, client: &Client) -> Result<Vec<ClientId>, String> {
-        let ids = self.query(client, &self.part()?.clients, as_texts).await?;
+        let part = self.part()?;
+        let mut ids = self.query(client, &part.clients, as_texts).await?;
+        if ids.is_empty()
+            && let Some(fallback) = &part.fallback_clients
+        {
+            ids = self.query(client, fallback, as_texts).await?;
+        }
         Ok(ids.into_iter().filter_map(ClientId::new).collect())
     }
 

@@ -134,6 +134,8 @@ impl Autoscaler {
         if continuity == Continuity::Broken {
             memory.unconfirmed = unfinished(&membership, status, now);
         }
+        let mut stored = StoredStatus::new(status, snapshot.resource_version.clone(), owed);
+        stored.rebalance.clone_from(&snapshot.rebalance);
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
@@ -143,8 +145,8 @@ impl Autoscaler {
             pods: None,
             forecasts: Forecasts::default(),
             membership,
-            rebalance: RebalanceState::from_status(status),
-            status: StoredStatus::new(status, snapshot.resource_version.clone(), owed),
+            rebalance: RebalanceState::from_status(status, now),
+            status: stored,
             events: annotation_warning(&snapshot, now).into_iter().collect(),
             queue_entry: QueueEntry::default(),
             min_interval,

@@ -15,11 +15,13 @@
 mod conditions;
 mod credentials;
 mod deletion;
+mod disconnect;
 mod driver;
 mod execute;
 mod finalizer;
 mod live_target;
 mod member_check;
+mod move_clients;
 mod permissions;
 mod queries;
 mod rebalance;

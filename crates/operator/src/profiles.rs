@@ -77,7 +77,8 @@ impl CheckedProfile {
     }
 
     fn compiled(compiled: Compiled) -> Result<Self, SpecError> {
-        let text = serde_json::to_string(compiled.spec()).map_err(|error| SpecError::new("spec", error.to_string()))?;
+        let text = serde_json::to_string(&compiled.stored_spec())
+            .map_err(|error| SpecError::new("spec", error.to_string()))?;
         if text.chars().count() > MAX_STORED_PROFILE {
             let why = format!("is longer than {MAX_STORED_PROFILE} characters");
             return Err(SpecError::new("spec", why));

@@ -137,8 +137,9 @@ async fn apply(
     let mut whole = v1beta1::Status::from(next.clone());
     whole.effective_mode = stored.mode;
     whole.operator_lease = Some(context.settings.lease.clone());
+    whole.rebalance = stored.rebalance.as_deref().cloned();
     match patch(context, snapshot, stored, json!(whole)).await {
-        // These two fields hold no state, so a CRD that lacks only them must not stop the autoscaler.
+        // Scaling needs none of these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
             patch(context, snapshot, stored, json!(next)).await
         }

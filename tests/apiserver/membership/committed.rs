@@ -15,7 +15,8 @@ use crate::test_env::{Operator, assert_contains};
 use crate::writers::policies::{self, allow_only};
 
 /// The ID of a client that never disconnects. Its session keeps the member from finishing its leave.
-const STUCK_CLIENT: &str = "stays";
+/// The space keeps the step `move` from disconnecting this client.
+const STUCK_CLIENT: &str = "it stays";
 
 impl CrashCase {
     /// Starts three members and a committed leave of the last one, which a stuck client blocks.

@@ -23,7 +23,7 @@ async fn m23_clients_move_to_the_new_brokers_after_the_last_join(#[case] recomme
     for number in 0..59 {
         first.connect(&format!("device-{number}")).await.unwrap();
     }
-    first.connect("device-9=").await.unwrap();
+    first.connect("device-9|").await.unwrap();
     let _operator = env.operator().await;
     case.recommend(recommended).await;
     let metric = json!({"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
@@ -53,9 +53,22 @@ async fn m23_clients_move_to_the_new_brokers_after_the_last_join(#[case] recomme
         let queues = case.broker(ordinal).unwrap().inside().await.unwrap().queues;
         assert!(queues.iter().filter(|queue| queue.is_online).count() <= 24, "{message}");
     }
+    let stored = env
+        .plane
+        .kubectl(&[
+            "get",
+            "mas",
+            "broker",
+            "-n",
+            &env.namespace,
+            "-o",
+            "jsonpath={.status.rebalance}",
+        ])
+        .await;
+    assert_contains(&stored.unwrap().stdout, "lastTime");
     assert_eq!(env.events("broker", "Rebalancing").await.len(), 1);
     assert_eq!(
-        cluster.calls("client-id=device-9%3D") + cluster.calls("client-id=client-0"),
+        cluster.calls("client-id=device-9%7C") + cluster.calls("client-id=client-0"),
         0
     );
 }

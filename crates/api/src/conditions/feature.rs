@@ -19,7 +19,7 @@ pub enum FeatureCondition {
     AbleToSelectPods,
     /// The query of `maxReplicasFrom` works.
     ReplicaCapAvailable,
-    /// The operator can move clients to new members.
+    /// The operator can spread clients over the members.
     AbleToRebalance,
 }
 
@@ -71,7 +71,7 @@ impl FeatureCondition {
                 "With `spec.busyPods`: the operator knows which pods are busy, and can mark pods."
             }
             Self::ReplicaCapAvailable => "With `spec.maxReplicasFrom`: its query works.",
-            Self::AbleToRebalance => "With `spec.rebalance`: the operator can move clients to new members.",
+            Self::AbleToRebalance => "With `spec.rebalance`: the operator can spread clients over the members.",
         }
     }
 
@@ -147,13 +147,15 @@ reasons! {
         "Run the query. It must return one number.";
     WAITING_FOR_SCALE_UP = "WaitingForScaleUp", AbleToRebalance, True,
         "The operator moves clients once a scale-up has ended, if the load still needs a new member.", "";
+    REBALANCE_PENDING = "RebalancePending", AbleToRebalance, True,
+        "The clients may be spread unevenly. A rebalance starts once the cluster has been steady for three minutes. Restarts of members cause at most one an hour.", "";
     REBALANCING = "Rebalancing", AbleToRebalance, True,
         "The operator is disconnecting clients of the fullest member, or waiting for them to reconnect.", "";
     CLIENTS_BALANCED = "ClientsBalanced", AbleToRebalance, True,
-        "After the last scale-up, no member had more than 1.2 times the mean number of connections.", "";
+        "At the end of the last rebalance, every member had 0.5 to 1.2 times the mean number of connections.", "";
     REBALANCE_STOPPED = "RebalanceStopped", AbleToRebalance, False,
-        "The rebalance after the last scale-up ended before the connections were balanced. It is not repeated, and this reason stays until a member leaves or joins.",
-        "Fix the cause that the message names before the next scale-up. To clear the condition, remove `spec.rebalance` and add it again.";
+        "The last rebalance ended before the connections were balanced. It is not repeated, and this reason stays until a member leaves, joins or restarts.",
+        "Fix the cause that the message names. To start another rebalance, remove `spec.rebalance` and add it again.";
     REBALANCE_NOT_SUPPORTED = "RebalanceNotSupported", AbleToRebalance, False,
         "The profile has no requests that move clients. Members still leave and join.",
         "Add `spec.rebalance` to the MembershipProfile, or remove it from the autoscaler.";

@@ -261,7 +261,8 @@ reasons! {
     /// load that the remaining pods took over. Until it does, the target does not scale down again. The operator also
     /// waits after another writer has changed the replica count in either direction. Or new pods have no samples yet,
     /// in the first minute after a scale-up. Or the range of a latency query still includes time before the last
-    /// scale-up, and the samples since then do not call for another.
+    /// scale-up, and the samples since then do not call for another. Or a leaving member has stopped, so its samples
+    /// are missing.
     AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime, or for the next scrape.";
     /// The cooldown after the last change has not passed.
     COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";

@@ -1,10 +1,10 @@
-//! The requests with which a profile supports `spec.rebalance`.
+//! The fields with which a profile moves clients, for `spec.rebalance` and during a leave.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::HttpRequest;
-use crate::limits::MAX_EXPRESSION;
+use crate::limits::{MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS};
 
 /// The requests that count, list and disconnect a member's clients.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -14,8 +14,13 @@ pub struct RebalanceRequests {
     /// listener, and the operator adds them up.
     pub connections: ListQuery,
     /// The query for the IDs of clients that are connected to this member. It returns at most 500 texts. The operator
-    /// skips an ID with characters other than ASCII letters, digits and `-_.:/@`.
+    /// skips an ID with characters other than ASCII letters, digits and `-_.:/@+=`. The member should leave those out,
+    /// because they would fill the list.
     pub clients: ListQuery,
+    /// The query that is used if `clients` returns no ID, for versions of the application that lack the filter of
+    /// that query. Default: none.
+    #[serde(rename = "fallbackClients", default, skip_serializing_if = "Option::is_none")]
+    pub fallback_clients: Option<ListQuery>,
     /// The request that closes one client's connection, and keeps its session. The variable item is the client's ID.
     pub disconnect: HttpRequest,
 }
@@ -29,4 +34,22 @@ pub struct ListQuery {
     /// The CEL expression that returns the list. It can use the variables json, status and member.
     #[schemars(length(min = 1, max = MAX_EXPRESSION))]
     pub expr: String,
+}
+
+/// The step of a leave that disconnects the member's clients a few at a time.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct MoveClients {
+    /// Name of the drain step that follows. An earlier step must make the member refuse new clients, and no earlier
+    /// step may commit.
+    #[schemars(length(min = 1, max = MAX_METRIC_NAME))]
+    pub before: String,
+    /// The largest number of clients that the operator disconnects in a second: 1 to 32.
+    #[schemars(range(min = 1, max = MAX_CLIENTS_PER_SECOND))]
+    pub clients_per_second: i32,
+    /// The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer
+    /// than a client takes to reconnect.
+    #[schemars(range(min = 1, max = MAX_MOVE_WAIT_SECONDS))]
+    pub wait_seconds: i32,
 }

@@ -132,10 +132,11 @@ pub struct Spec {
     /// backs off if the owner reverts its changes. Default Enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner_check: Option<OwnerCheck>,
-    /// Moves connected clients to the new members, once after each scale-up. The operator disconnects clients of the
-    /// fullest member until it has at most 20 percent more connections than the mean. The clients must reconnect by
-    /// themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile
-    /// that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: no client is moved.
+    /// Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the
+    /// field is added. The operator disconnects clients of the fullest member until every member has 0.5 to 1.2 times
+    /// the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes
+    /// the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See
+    /// docs/guide/vernemq.md. Default: only the clients of a leaving member are moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<Rebalance>,
     /// Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for that condition, so set

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::RebalanceStatus;
 use crate::{MetricAutoscalerStatus, Mode};
 
 /// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
@@ -23,6 +24,9 @@ pub struct Status {
     // A namespace has at most 63 characters, and the name of a Lease 253.
     #[schemars(length(max = 317))]
     pub operator_lease: Option<String>,
+    /// With spec.rebalance: the times of past rebalances.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<RebalanceStatus>,
 }
 
 impl From<MetricAutoscalerStatus> for Status {

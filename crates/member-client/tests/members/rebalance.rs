@@ -56,9 +56,9 @@ async fn m23_only_an_id_that_can_select_no_other_session_is_sent() {
     let fixture = broker().await;
     let long = "a".repeat(257);
     let skipped = [
-        "a\"b", "a\\", "a=", "a&b", "a%22", "a b", "a+b", "a,b", "*", "gerät", "a\n", "$(item)", "", "..", "a/", &long,
+        "a\"b", "a\\", "a&b", "a%22", "a b", "a,b", "*", "gerät", "a\n", "$(item)", "", "..", "a/", &long,
     ];
-    let plain = ["sensor_1.a", "00:1B:44", "site/7@eu", "--cleanup"];
+    let plain = ["sensor_1.a", "00:1B:44", "site/7@eu", "--cleanup", "anon-a+b/c=="];
     let mut rows: Vec<_> = skipped
         .iter()
         .chain(&plain)
@@ -73,7 +73,12 @@ async fn m23_only_an_id_that_can_select_no_other_session_is_sent() {
         members.disconnect(to(&fixture), &id).await.unwrap();
     }
 
-    let expected = plain.map(|id| format!("GET /api/v1/session/disconnect?client-id={}", id.replace('/', "%2F")));
+    let expected = plain.map(|id| {
+        format!(
+            "GET /api/v1/session/disconnect?client-id={}",
+            id.replace('/', "%2F").replace('+', "%2B").replace('=', "%3D")
+        )
+    });
     assert_eq!(fixture.members[0].received_matching("disconnect"), expected);
 }
 
@@ -84,5 +89,32 @@ fn m9_rebalance_requests_are_validated_but_do_not_change_the_digest() {
     spec["rebalance"]["clients"]["expr"] = json!("leaving.name");
     assert_eq!(compile(&spec).unwrap_err()[0].path, "spec.rebalance.clients.expr");
     spec["rebalance"].take();
+    assert_eq!(compile(&spec).unwrap_err()[0].path, "spec.moveClients");
+    spec["moveClients"].take();
     assert_eq!(compile(&spec).unwrap().digest(), built_in("vernemq").unwrap().digest());
+}
+
+#[tokio::test]
+async fn m23_empty_list_is_requested_again_without_the_patterns() {
+    let fixture = broker().await;
+    fixture.all_respond("GET /api/v1/session/show", &json!({"table": []}));
+    assert_eq!(Members::new().unwrap().clients(to(&fixture)).await, Ok(Vec::new()));
+    let requests = fixture.members[0].received_matching("session/show");
+    let has_pattern: Vec<bool> = requests.iter().map(|it| it.contains("--client_id=")).collect();
+    assert_eq!(has_pattern, [true, false]);
+}
+
+#[test]
+fn m24_invalid_move_step_is_rejected_with_its_field() {
+    for (pointer, value, field) in [
+        ("/moveClients/before", json!("herd"), "before"),
+        ("/moveClients/before", json!("soft"), "before"),
+        ("/moveClients/clientsPerSecond", json!(33), "clientsPerSecond"),
+        ("/moveClients/waitSeconds", json!(0), "waitSeconds"),
+    ] {
+        let mut spec = spec();
+        *spec.pointer_mut(pointer).unwrap() = value;
+        let errors = Compiled::compile(&serde_json::from_value(spec).unwrap()).unwrap_err();
+        assert_eq!(errors[0].path, format!("spec.moveClients.{field}"));
+    }
 }

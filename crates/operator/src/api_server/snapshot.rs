@@ -43,6 +43,8 @@ pub(crate) struct Snapshot {
     pub effective_mode: Option<Mode>,
     /// The stored `status.operatorLease`.
     pub operator_lease: Option<String>,
+    /// The stored `status.rebalance`.
+    pub rebalance: Option<Box<v1beta1::RebalanceStatus>>,
     status: Option<Box<MetricAutoscalerStatus>>,
 }
 
@@ -63,6 +65,7 @@ impl Snapshot {
         Some(Self {
             effective_mode: serde_json::from_value(status["effectiveMode"].clone()).ok(),
             operator_lease: status["operatorLease"].as_str().map(str::to_owned),
+            rebalance: serde_json::from_value(status["rebalance"].clone()).ok(),
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
             uid: metadata.uid.clone()?,

@@ -1,5 +1,6 @@
 //! An autoscaler's state for membership operations, and the transitions of that state. This module does no I/O.
 
+pub(crate) mod client_move;
 pub(crate) mod intent;
 pub(crate) mod leftovers;
 pub(crate) mod newcomers;
@@ -21,6 +22,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tokio_util::task::AbortOnDropHandle;
 
+use self::client_move::ClientMove;
 use self::intent::Intent;
 use self::leftovers::{Leftovers, Settled};
 use self::newcomers::Newcomers;
@@ -112,6 +114,7 @@ struct Execution {
     rejected_writes: u32,
     /// Whether the last check found the operation stalled.
     is_stalled: bool,
+    client_move: Option<Box<ClientMove>>,
     takeover: Takeover,
     first_start: FirstStart,
     /// The explanation of the decision that began the operation. A new leader does not have it.
@@ -430,6 +433,18 @@ impl MembershipState {
     /// to join (M8).
     pub(crate) fn record_pod_start(&mut self, uid: &str, found: PodStart, now: Timestamp) -> Timestamp {
         self.execution.first_start.record(uid, found, now)
+    }
+
+    /// Returns the state of the step `move`, and begins that step if necessary (M24).
+    pub(crate) fn continue_client_move(&mut self) -> &mut ClientMove {
+        let state = self.execution.client_move.get_or_insert_default();
+        state.is_inherited = self.execution.stored_profile.is_some();
+        state
+    }
+
+    /// Ends the step `move`, and returns its state if it had begun.
+    pub(crate) fn end_client_move(&mut self) -> Option<Box<ClientMove>> {
+        self.execution.client_move.take()
     }
 
     /// Records whether the operation is stalled. Returns `true` only when a stall begins.

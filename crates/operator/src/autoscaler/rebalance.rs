@@ -1,24 +1,45 @@
-//! The state of `spec.rebalance` (M23). It is not stored, except that the condition keeps the last outcome.
+//! The state of `spec.rebalance` (M23). The condition keeps the last outcome, and `status.rebalance` its time.
 
 pub(crate) mod run;
+
+use std::collections::BTreeMap;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_core::Replicas;
+use autoscaler_member_client::ClientId;
+use jiff::Timestamp;
 
 use self::run::Run;
+use crate::clock::BootTime;
 
-/// An autoscaler's progress in moving clients to new members.
+/// The disconnects of one rebalance, or of the step `move` of one leave.
+#[derive(Debug, Default)]
+pub(crate) struct Disconnects {
+    /// The number of requests. One that has failed counts too, because it may have taken effect.
+    pub count: u64,
+    /// The time of the last request.
+    pub last: BootTime,
+    /// The earliest time of the next round, which limits the rate.
+    pub next_round: BootTime,
+    /// The listed clients that have not had their turn, by their member's ordinal. So a client that returns to the same
+    /// member is not the next to be disconnected.
+    pub candidates: BTreeMap<u32, Vec<ClientId>>,
+}
+
+/// An autoscaler's progress in spreading clients over the members.
 #[derive(Debug)]
 pub(crate) enum RebalanceState {
     /// The spec does not ask for it, or no membership check has seen the spec yet.
     Off,
     /// The profile has no rebalance requests.
     Unsupported,
-    /// No member has joined since the last rebalance.
+    /// No rebalance is due, or an operation is in progress.
     Waiting,
-    /// Members have joined a cluster that had this replica count.
-    Pending(Replicas),
+    /// Members have joined a cluster that had this replica count, the last one at this time.
+    Joined(Replicas, Timestamp),
+    /// A rebalance is due, and the cluster has been steady since this time at the earliest.
+    Pending(Timestamp),
     Running(Box<Run>),
     /// The connections are balanced, as this message describes.
     Balanced(String),
@@ -27,15 +48,15 @@ pub(crate) enum RebalanceState {
 }
 
 impl RebalanceState {
-    /// Restores the last outcome. A new leader does not continue a rebalance, because it does not know how much of the
-    /// budget is left.
-    pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Self {
+    /// Restores the last outcome. A rebalance that was running starts again only after the usual wait, so that an
+    /// operator that keeps crashing does not keep disconnecting clients.
+    pub(crate) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Self {
         let type_ = FeatureCondition::AbleToRebalance.as_str();
         let Some(condition) = status.conditions.iter().find(|it| it.type_ == type_) else {
             return Self::Off;
         };
-        if condition.reason == feature::REBALANCING.reason {
-            Self::Stopped("the rebalance stopped, because the operator has a new leader".to_owned())
+        if condition.reason == feature::REBALANCING.reason || condition.reason == feature::REBALANCE_PENDING.reason {
+            Self::Pending(now)
         } else if condition.reason == feature::REBALANCE_STOPPED.reason {
             Self::Stopped(condition.message.clone())
         } else if condition.reason == feature::CLIENTS_BALANCED.reason {
@@ -44,20 +65,6 @@ impl RebalanceState {
             Self::Unsupported
         } else {
             Self::Waiting
-        }
-    }
-
-    /// Records that a member has joined a cluster of `from` members.
-    pub(crate) fn record_join(&mut self, from: Replicas) {
-        if matches!(self, Self::Waiting) {
-            *self = Self::Pending(from);
-        }
-    }
-
-    /// Ends the rebalance that is running, if any.
-    pub(crate) fn stop(&mut self, why: &str) {
-        if let Self::Running(run) = self {
-            *self = Self::Stopped(format!("the rebalance stopped {}: {why}", run.describe()));
         }
     }
 
@@ -70,14 +77,16 @@ impl RebalanceState {
                 "no client is moved, because the profile has no rebalance requests: add spec.rebalance to the \
                  MembershipProfile, or remove it from the autoscaler",
             ),
-            Self::Waiting | Self::Pending(_) => (
+            Self::Waiting | Self::Joined(..) => (
                 feature::WAITING_FOR_SCALE_UP,
                 "the operator moves clients after a scale-up, if the load still needs a new member",
             ),
-            Self::Running(_) => (
-                feature::REBALANCING,
-                "the operator disconnects clients of the fullest member, so that they reconnect to the others",
+            Self::Pending(_) => (
+                feature::REBALANCE_PENDING,
+                "the clients may be spread unevenly, so a rebalance starts once the autoscaler is active and the cluster \
+                 has been steady for 3 minutes; restarts of members cause at most one an hour",
             ),
+            Self::Running(run) => (feature::REBALANCING, run.message.as_str()),
             Self::Balanced(message) => (feature::CLIENTS_BALANCED, message.as_str()),
             Self::Stopped(message) => (feature::REBALANCE_STOPPED, message.as_str()),
         };

@@ -4,6 +4,7 @@ use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
+use autoscaler_api::v1beta1::RebalanceStatus;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::Backoff;
 use flate2::Compression;
@@ -29,6 +30,8 @@ pub(crate) struct StoredStatus {
     pub resource_version: String,
     /// The value of `status.effectiveMode`, which every write adds to the status.
     pub mode: Option<Mode>,
+    /// The value of `status.rebalance`, which every write adds to the status.
+    pub rebalance: Option<Box<RebalanceStatus>>,
     /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
     pub withheld_since: Option<Timestamp>,
     /// Whether the API server reported the autoscaler as not found. The worker does nothing until the watch catches up.
@@ -138,6 +141,7 @@ impl StoredStatus {
     pub(crate) fn new(status: &MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
         Self {
             mode: None,
+            rebalance: None,
             withheld_since: None,
             reported: None,
             accepted: PackedStatus::new(status),
@@ -225,6 +229,7 @@ impl StoredStatus {
         *self = Self {
             reported: (reported != ConditionStates::new(&status.conditions)).then_some(reported),
             mode: self.mode,
+            rebalance: self.rebalance.take(),
             withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
             ..Self::new(status, resource_version, false)

@@ -5,7 +5,7 @@ use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
 use autoscaler_api::conditions::{Status, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
-use autoscaler_core::membership::{Fact, Idle, Leave, Operation, PodState, Quorum, Retry, Work, World};
+use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
 
 use super::member_check::MemberCheck;
 use super::waits::Described;
@@ -173,6 +173,24 @@ pub(super) fn while_joining(healthy: Finding, operation: &Operation) -> Finding 
     }
 }
 
+/// Returns a warning if the new pod has been Ready for `gossipSeconds`, but no member lists it. Its Service already
+/// sends it clients, which are cut off from those of the cluster.
+pub(super) fn serving_alone(check: &MemberCheck) -> Option<String> {
+    let pod = check.world.pod(check.about)?;
+    if check.world.listed_by_survivors(pod.ordinal, &pod.member) != Listed::ByNone {
+        return None;
+    }
+    let ready_since = check.live.times.get(&pod.uid)?.ready_since?;
+    if check.now.duration_since(ready_since) < check.profile.compiled.machine().times.gossip.duration() {
+        return None;
+    }
+    Some(format!(
+        "pod {}-{} is Ready, but no member lists it, so it may be serving clients alone and losing their messages or \
+         writes; if its log shows that it cannot join, delete its PersistentVolumeClaim and the pod",
+        check.live.cluster.target, pod.ordinal
+    ))
+}
+
 /// Describes a member that was removed without a drain. Adds advice for the user only if the member's data may still
 /// exist (M10).
 fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<String> {
@@ -205,9 +223,9 @@ pub(super) fn advanced(before: &Operation, after: &Operation) -> Option<EventNot
     Some(EventNote::operation(reason, is_warning, explain::operation(after)))
 }
 
-fn step(operation: &Operation) -> Option<usize> {
+fn step(operation: &Operation) -> Option<&str> {
     match operation.work {
-        Work::Leave(Leave::Draining { step, .. }) => Some(step),
+        Work::Leave(Leave::Draining { step, .. }) => Some(&operation.plan.steps.get(step)?.name),
         Work::Leave(_) | Work::Join(_) | Work::Forget => None,
     }
 }

@@ -8,7 +8,7 @@ use autoscaler_api::conditions::Status;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 
 use super::member_check::CheckError;
-use super::{conditions, deletion, execute, finalizer, member_check, permissions, rebalance, takeover};
+use super::{conditions, deletion, execute, finalizer, member_check, move_clients, permissions, rebalance, takeover};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
@@ -174,8 +174,11 @@ async fn prepare(
 fn report_failed_check(snapshot: &Snapshot, membership: &mut MembershipState, error: &CheckError) -> MembershipReport {
     membership.record_failed_check();
     let mut report = error.report();
-    if let Some(operation) = membership.operation() {
-        let (stable, doing) = conditions::stable_during_operation(operation, None, &snapshot.requests);
+    if let Some(mut operation) = membership.operation().cloned() {
+        if let Ok(profile) = membership.load_profile() {
+            operation = move_clients::as_shown(&operation, &profile.compiled);
+        }
+        let (stable, doing) = conditions::stable_during_operation(&operation, None, &snapshot.requests);
         report.stable = stable;
         if membership.is_stalled()
             && let Some(last) = membership.report()

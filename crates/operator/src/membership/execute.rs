@@ -26,7 +26,7 @@ use tracing::Instrument;
 
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::member_check::{MemberCheck, reader};
-use super::{conditions, finalizer, waits};
+use super::{conditions, finalizer, move_clients, rebalance, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
 use crate::autoscaler::membership::intent::Intent;
@@ -52,7 +52,16 @@ pub(super) fn begin(
     let now = check.now;
     let requests = &parts.snapshot.requests;
     let membership = &mut *parts.membership;
-    let healthy = conditions::healthy(check, None);
+    let mut healthy = conditions::healthy(check, None);
+    // Another writer has added the examined pod if it lies beyond the members that last agreed.
+    let first = check.world.target.first_ordinal;
+    let is_added = membership
+        .past()
+        .agreed
+        .is_some_and(|agreed| check.about >= first + agreed.get());
+    if is_added && let Some(warning) = conditions::serving_alone(check) {
+        healthy = (Status::False, reason::MEMBERS_DISAGREE, warning);
+    }
     let machine = check.profile.compiled.machine();
     let name = |ordinal| Members::name(&check.profile.compiled, &check.live.cluster, ordinal);
     let replicas = check.world.target.replicas;
@@ -110,7 +119,12 @@ pub(super) async fn advance(
 ) -> MembershipReport {
     let machine = check.profile.compiled.machine();
     let next = check.step(&before);
-    let after = next.operation;
+    if let Some(report) = move_clients::advance(context, parts, check, &before, &next).await {
+        return report;
+    }
+    let mut after = next.operation;
+    move_clients::restart_time_after_gates(&before, &mut after, check);
+    let shown = |operation| move_clients::as_shown(operation, &check.profile.compiled);
     let mut wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),
         Then::Act(_) | Then::Look | Then::End(_) => None,
@@ -119,7 +133,7 @@ pub(super) async fn advance(
         wait = waits::unmoved_step(&before, &after).or(wait);
     }
     let described = wait.as_ref().map(|wait| waits::describe(&after, wait, check));
-    let (stable, doing) = conditions::stable_during_operation(&after, described, &parts.snapshot.requests);
+    let (stable, doing) = conditions::stable_during_operation(&shown(&after), described, &parts.snapshot.requests);
     let mut report = MembershipReport::new(conditions::healthy(check, Some(&after)), stable);
     if wait.is_some()
         && let Some(error) = parts.membership.act_error()
@@ -137,13 +151,19 @@ pub(super) async fn advance(
     if let Some(why) = obstacle {
         report.add(why);
     }
-    if after.work == Work::Join(Join::Patched) && wait != Some(Wait::JoinStalled) {
+    let is_joining = after.work == Work::Join(Join::Patched);
+    if is_joining && let Some(warning) = conditions::serving_alone(check) {
+        report.add(&warning);
+        report.healthy = (Status::False, reason::MEMBERS_DISAGREE, warning);
+    } else if is_joining && wait != Some(Wait::JoinStalled) {
         report.healthy = conditions::while_joining(report.healthy, &after);
     }
     if let Some(permission) = &check.missing_permission {
         report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
     }
-    report.events.extend(conditions::advanced(&before, &after));
+    report
+        .events
+        .extend(conditions::advanced(&shown(&before), &shown(&after)));
     if parts
         .membership
         .record_stall(wait.as_ref().is_some_and(waits::is_stalled))
@@ -159,6 +179,7 @@ pub(super) async fn advance(
         Then::End(ended) => end(context, parts, &after, ended, &mut report).await,
         Then::Act(effect) => store_and_act(context, parts, Act::new(check, after, effect), &mut report).await,
     }
+    report.events.extend(move_clients::finish(parts.membership, check));
     report
 }
 
@@ -525,9 +546,7 @@ pub(super) async fn end(
         return;
     }
     parts.membership.finish_operation();
-    if ended == Ended::Done && matches!(operation.work, Work::Join(_)) {
-        parts.rebalance.record_join(operation.from);
-    }
+    rebalance::record_end(parts, operation, ended);
     if ended == Ended::Aborted(AbortCause::ReplicasChanged) {
         // Another writer changed the replicas, so wait for a new decision before the next operation (R20).
         parts

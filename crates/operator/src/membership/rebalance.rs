@@ -1,4 +1,4 @@
-//! Moves clients to new members after a scale-up (M23).
+//! Spreads clients over the members, after a scale-up or whatever else may have left a member empty (M23).
 //!
 //! A rebalance is not an operation. It runs in rounds, about one a second, and each follows a membership check that
 //! found the cluster healthy. So it ends or waits as soon as a check calls for anything else.
@@ -6,17 +6,26 @@
 use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
+use autoscaler_core::membership::{Ended, Operation, Work};
 use autoscaler_member_client::RebalanceMember;
 use futures::{StreamExt, TryStreamExt, stream};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+use super::disconnect::{ROUND, disconnect_some};
 use super::member_check::MemberCheck;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::rebalance::RebalanceState;
-use crate::autoscaler::rebalance::run::{MAX_WAIT, Next, Run};
+use crate::autoscaler::rebalance::run::{Next, Run};
 use crate::context::Context;
 
-const ROUND: Duration = Duration::from_secs(1);
+/// How long a rebalance waits for the cluster to be healthy, and for the members to respond.
+const MAX_WAIT: Duration = Duration::from_mins(1);
+/// How long the cluster must be steady before a rebalance that does not follow a scale-up.
+const STEADY_TIME: SignedDuration = SignedDuration::from_mins(3);
+/// The shortest time between two rebalances that restarts have caused.
+const RESTART_INTERVAL: SignedDuration = SignedDuration::from_hours(1);
 
 fn clients_per_second(parts: &MembershipParts<'_>) -> Option<u64> {
     let settings = parts.snapshot.spec()?.rebalance.as_ref()?;
@@ -27,13 +36,16 @@ fn clients_per_second(parts: &MembershipParts<'_>) -> Option<u64> {
 pub(super) fn needs_check(parts: &MembershipParts<'_>) -> bool {
     match parts.rebalance {
         RebalanceState::Off => clients_per_second(parts).is_some(),
-        RebalanceState::Unsupported | RebalanceState::Pending(_) | RebalanceState::Running(_) => true,
+        RebalanceState::Unsupported
+        | RebalanceState::Joined(..)
+        | RebalanceState::Pending(_)
+        | RebalanceState::Running(_) => true,
         RebalanceState::Waiting | RebalanceState::Balanced(_) | RebalanceState::Stopped(_) => false,
     }
 }
 
 /// Starts a rebalance if one is due, or runs its next round. The check must have begun without an operation, because
-/// the profile that an operation stores has no rebalance requests.
+/// the profile that an operation stores may lack the rebalance requests.
 pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, check: &MemberCheck, intent: &Intent) {
     let Some(rate) = clients_per_second(parts) else { return };
     if !check.profile.compiled.can_rebalance() {
@@ -44,28 +56,125 @@ pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, 
     let is_steady = world.target.is_settled && world.is_whole() && world.is_agreed().is_yes();
     let may_act = is_steady && !parts.membership.is_busy() && intent.may_begin() && intent.is_current(parts.snapshot);
     let now = context.clock.boot();
+    if matches!(parts.rebalance, RebalanceState::Off | RebalanceState::Unsupported) {
+        *parts.rebalance = RebalanceState::Waiting;
+    }
     match parts.rebalance {
-        RebalanceState::Off | RebalanceState::Unsupported => *parts.rebalance = RebalanceState::Waiting,
-        RebalanceState::Pending(from) if world.target.replicas <= *from => *parts.rebalance = RebalanceState::Waiting,
+        RebalanceState::Joined(from, _) if world.target.replicas <= *from => *parts.rebalance = RebalanceState::Waiting,
         // After a short pulse of load, the new members will leave again, and must not be given clients.
-        RebalanceState::Pending(from) if may_act && intent.needs_more_than(*from) => {
-            *parts.rebalance = RebalanceState::Running(Box::new(Run::new(now)));
+        RebalanceState::Joined(from, _) if may_act && intent.needs_more_than(*from) => start(context, parts),
+        RebalanceState::Joined(_, at) if newest_start(check) > Some(*at) => {
+            *parts.rebalance = RebalanceState::Pending(*at);
         }
-        RebalanceState::Running(run) if may_act && now >= run.next_round => {
+        RebalanceState::Waiting | RebalanceState::Balanced(_) | RebalanceState::Stopped(_) => {
+            if let Some(since) = due_since(parts, check) {
+                *parts.rebalance = RebalanceState::Pending(since);
+            }
+        }
+        RebalanceState::Pending(since) if !is_steady => *since = check.now,
+        RebalanceState::Pending(since) if may_act => {
+            let ready_since = check.live.times.values().filter_map(|times| times.ready_since);
+            let steady_since = ready_since.fold(*since, Timestamp::max);
+            if check.now.duration_since(steady_since) >= STEADY_TIME {
+                start_unless_limited(context, parts);
+            }
+        }
+        RebalanceState::Running(run) if may_act && now >= run.disconnects.next_round => {
             match round(context, check, run, rate).await {
-                Ok(Next::Disconnect { .. } | Next::Wait) => {}
-                Ok(Next::Balanced) => {
-                    *parts.rebalance = RebalanceState::Balanced(format!("the clients are balanced {}", run.describe()));
+                Ok(Next::Disconnect { .. } | Next::Wait) => {
+                    if run.update_message(now) {
+                        parts.status.mark_pending();
+                    }
                 }
-                Ok(Next::Stop(why)) => parts.rebalance.stop(why),
+                Ok(Next::Balanced) => end(parts, Ok(())),
+                Ok(Next::Stop(why)) => end(parts, Err(&why)),
                 Err(error) => run.error = Some(error),
             }
         }
-        RebalanceState::Waiting
+        RebalanceState::Off
+        | RebalanceState::Unsupported
+        | RebalanceState::Joined(..)
         | RebalanceState::Pending(_)
-        | RebalanceState::Running(_)
-        | RebalanceState::Balanced(_)
-        | RebalanceState::Stopped(_) => {}
+        | RebalanceState::Running(_) => {}
+    }
+}
+
+/// Returns since when a rebalance is due. One is due unless the last one began after every member had started, and has
+/// ended.
+fn due_since(parts: &MembershipParts<'_>, check: &MemberCheck) -> Option<Timestamp> {
+    if check.world.target.replicas.get() < 2 {
+        return None;
+    }
+    let Some(Time(last)) = parts.status.rebalance.as_ref().and_then(|past| past.last_time.as_ref()) else {
+        return Some(check.now);
+    };
+    newest_start(check).filter(|newest| newest > last)
+}
+
+fn newest_start(check: &MemberCheck) -> Option<Timestamp> {
+    check.live.times.values().filter_map(|times| times.running_since).max()
+}
+
+/// Starts a pending rebalance, unless a restart has caused it within an hour of the last such rebalance.
+fn start_unless_limited(context: &Context, parts: &mut MembershipParts<'_>) {
+    let past = parts.status.rebalance.get_or_insert_default();
+    // Every other cause clears `last_time`.
+    let is_after_restart = past.last_time.is_some();
+    if is_after_restart {
+        if let Some(Time(last)) = past.last_time_after_restart
+            && parts.began.duration_since(last) < RESTART_INTERVAL
+        {
+            return;
+        }
+        past.last_time_after_restart = Some(Time(parts.began));
+    }
+    start(context, parts);
+}
+
+fn start(context: &Context, parts: &mut MembershipParts<'_>) {
+    *parts.rebalance = RebalanceState::Running(Box::new(Run::new(parts.began, context.clock.boot())));
+    // If an operation or a new leader interrupts this rebalance, another one follows.
+    mark_due(parts);
+}
+
+fn mark_due(parts: &mut MembershipParts<'_>) {
+    if let Some(past) = &mut parts.status.rebalance {
+        past.last_time = None;
+    }
+}
+
+/// Ends the running rebalance. An error says why the clients are not balanced.
+fn end(parts: &mut MembershipParts<'_>, outcome: Result<(), &str>) {
+    let RebalanceState::Running(run) = parts.rebalance else {
+        return;
+    };
+    let past = parts.status.rebalance.get_or_insert_default();
+    past.last_time = Some(Time(run.began));
+    // A restart that moved no client, such as that of a sidecar, must not delay the rebalance after the next one.
+    if run.disconnects.count == 0 && past.last_time_after_restart == past.last_time {
+        past.last_time_after_restart = None;
+    }
+    *parts.rebalance = match outcome {
+        Ok(()) => RebalanceState::Balanced(format!("the clients are balanced {}", run.describe())),
+        Err(why) => RebalanceState::Stopped(format!("the rebalance stopped {}: {why}", run.describe())),
+    };
+}
+
+/// Records the end of an operation that may have left a member without clients.
+pub(super) fn record_end(parts: &mut MembershipParts<'_>, operation: &Operation, ended: Ended) {
+    let before_joins = match parts.rebalance {
+        RebalanceState::Joined(from, _) => *from,
+        RebalanceState::Waiting => operation.from,
+        // `supervise` has replaced every other state, unless the spec or the profile rules out a rebalance.
+        _ => return,
+    };
+    match operation.work {
+        Work::Join(_) if ended == Ended::Done => *parts.rebalance = RebalanceState::Joined(before_joins, parts.began),
+        Work::Leave(_) if ended != Ended::Done && operation.reached > 0 => {
+            *parts.rebalance = RebalanceState::Waiting;
+            mark_due(parts);
+        }
+        Work::Join(_) | Work::Leave(_) | Work::Forget => {}
     }
 }
 
@@ -73,12 +182,13 @@ pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, 
 pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
     if clients_per_second(parts).is_none() {
         *parts.rebalance = RebalanceState::Off;
+        parts.status.rebalance = None;
         return;
     }
     if parts.membership.is_busy() {
         if !matches!(
             parts.rebalance,
-            RebalanceState::Unsupported | RebalanceState::Pending(_)
+            RebalanceState::Unsupported | RebalanceState::Joined(..)
         ) {
             *parts.rebalance = RebalanceState::Waiting;
         }
@@ -89,19 +199,20 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
     };
     let now = context.clock.boot();
     if parts.membership.intent().is_some_and(Intent::is_stopped) {
-        parts
-            .rebalance
-            .stop("the autoscaler is paused or in a dry run, or another writer sets the replicas");
+        end(
+            parts,
+            Err("the autoscaler is paused or in a dry run, or another writer sets the replicas"),
+        );
     } else if now.since(run.succeeded_at) >= MAX_WAIT {
         let why = match (parts.membership.report(), run.error.take()) {
             (Some(report), _) if report.healthy.0 != Status::True => report.healthy.2.clone(),
             (_, Some(error)) => error,
             _ => "a rollout is in progress, or the autoscaler cannot make a decision".to_owned(),
         };
-        parts.rebalance.stop(&why);
+        end(parts, Err(&why));
     } else {
-        let due = if run.next_round > now {
-            run.next_round
+        let due = if run.disconnects.next_round > now {
+            run.disconnects.next_round
         } else {
             now.plus(ROUND)
         };
@@ -121,28 +232,7 @@ async fn round(context: &Context, check: &MemberCheck, run: &mut Run, rate: u64)
     let counts: Vec<u64> = counts.buffered(64).map_ok(u64::from).try_collect().await?;
     let next = run.next(&counts, context.clock.boot());
     if let Next::Disconnect { member, clients } = next {
-        let candidates = run.candidates.entry(member).or_default();
-        if candidates.is_empty() {
-            *candidates = context.members.clients(to(member)).await?;
-        }
-        if candidates.is_empty() {
-            return Err(format!(
-                "{} lists no client that can be moved; a client ID may have only ASCII letters, digits and -_.:/@",
-                cluster.pods[member].name
-            ));
-        }
-        run.next_round = context.clock.boot().plus(ROUND);
-        for _ in 0..clients.min(rate) {
-            // A slow member must not delay the next check.
-            if context.clock.boot() >= run.next_round || !context.guard.may_write() {
-                break;
-            }
-            let Some(id) = run.candidates.get_mut(&member).and_then(Vec::pop) else {
-                break;
-            };
-            run.record_disconnect(context.clock.boot());
-            context.members.disconnect(to(member), &id).await?;
-        }
+        disconnect_some(context, to(member), clients.min(rate), &mut run.disconnects).await?;
     }
     run.succeeded_at = context.clock.boot();
     run.error = None;

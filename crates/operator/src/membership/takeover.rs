@@ -17,6 +17,7 @@ use autoscaler_core::membership::{Effect, Leave, Operation, Then, Wait, Work};
 use super::conditions;
 use super::execute::{Act, check_soon, store_and_act};
 use super::member_check::MemberCheck;
+use super::move_clients::as_shown;
 use super::waits::Described;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::MembershipReport;
@@ -31,7 +32,7 @@ pub(super) async fn look_ahead(
     check: &MemberCheck,
     current: &Operation,
 ) -> MembershipReport {
-    let mut report = waiting(parts.snapshot, current);
+    let mut report = waiting(parts.snapshot, &as_shown(current, &check.profile.compiled));
     report.healthy = conditions::healthy(check, Some(current));
     let ahead = parts.membership.take_lookahead();
     let before = ahead.unwrap_or_else(|| current.clone());

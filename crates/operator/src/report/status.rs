@@ -7,7 +7,7 @@ mod conditions;
 mod planning;
 
 use autoscaler_api::Mode;
-use autoscaler_api::conditions::feature::FeatureCondition;
+use autoscaler_api::conditions::feature::{self, FeatureCondition};
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{
     MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR, without_members,
@@ -110,10 +110,17 @@ fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
     clip(format!("{decision}{MEMBERS_SEPARATOR}{members}"), MAX_SUMMARY)
 }
 
-/// Describes the operation in progress or, without one, why a desired change has not begun.
+/// Describes the operation or the rebalance in progress or, without one, why a desired change has not begun.
 fn members(status: &MetricAutoscalerStatus) -> Option<&str> {
     if let Some(doing) = status.operation.as_ref().and_then(|operation| operation.doing.as_ref()) {
         return Some(doing);
+    }
+    if let Some(found) = status
+        .conditions
+        .iter()
+        .find(|found| found.reason == feature::REBALANCING.reason)
+    {
+        return Some(&found.message);
     }
     let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
     if condition(ConditionType::ScalingActive)?.status != "True" || status.desired_replicas == status.current_replicas {

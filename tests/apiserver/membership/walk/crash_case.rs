@@ -285,6 +285,7 @@ pub(in super::super) async fn install_profile(cluster: &MemberCluster, in_flight
         ("  name: vernemq\nspec:", format!("  name: {namespace}\nspec:")),
         ("gossipSeconds: 30", "gossipSeconds: 2".to_owned()),
         ("retrySeconds: 30", "retrySeconds: 2".to_owned()),
+        ("waitSeconds: 30", "waitSeconds: 2".to_owned()),
         ("timeoutSeconds: 60", "timeoutSeconds: 10".to_owned()),
         ("inFlightSeconds: 90", format!("inFlightSeconds: {in_flight}")),
         ("settleSeconds: 30", "settleSeconds: 2".to_owned()),

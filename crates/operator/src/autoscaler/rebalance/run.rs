@@ -1,38 +1,47 @@
 //! The state of one rebalance, and the decision of each round (M23). This module does no I/O.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use autoscaler_member_client::ClientId;
+use jiff::Timestamp;
 
+use super::Disconnects;
 use crate::clock::BootTime;
 
-/// How long a rebalance waits for clients to reconnect, or for the members to respond.
-pub(crate) const MAX_WAIT: Duration = Duration::from_mins(1);
-/// The number of disconnects after which [`MIN_MOVED`] clients must have reached the emptier members.
-const MAX_DISCONNECTS_WITHOUT_PROGRESS: u64 = 100;
+/// How long a rebalance waits for clients to reconnect. It allows for a back-off of a minute.
+const RECONNECT_TIME: Duration = Duration::from_secs(90);
+/// The number of disconnected clients that may be offline together, unless most clients have come back.
+const MAX_MISSING: u64 = 100;
+/// [`MIN_MOVED`] clients must have reached the emptier members after this many disconnects for each member, but at least
+/// 100. With more members, fewer of the disconnected clients reach a single empty one.
+const DISCONNECTS_PER_MEMBER: u64 = 25;
 const MIN_MOVED: u64 = 5;
+/// The interval at which the status shows new counts.
+const MESSAGE_INTERVAL: Duration = Duration::from_mins(1);
+const MESSAGE: &str = "the operator is moving clients from the fullest member to the others";
 
 /// One rebalance. Members are identified by their position in the list of pods.
 #[derive(Debug)]
 pub(crate) struct Run {
+    pub began: Timestamp,
     /// The connection counts of the first round, the last round, and the last round that showed clients moving.
     first: Vec<u64>,
     last: Vec<u64>,
     checkpoint: Vec<u64>,
     /// The number of clients, including those that have yet to reconnect.
     expected: u64,
-    disconnects: u64,
+    /// The most connections since the last disconnect.
+    peak: u64,
+    /// An estimate of the clients that have logged off by themselves, and the time up to which it counts them.
+    logged_off: u64,
+    logged_off_until: BootTime,
+    pub disconnects: Disconnects,
     disconnects_at_checkpoint: u64,
-    disconnected_at: BootTime,
-    /// The listed clients of each member that have not had their turn. So a client that returns to the same member is
-    /// not the next to be disconnected.
-    pub candidates: BTreeMap<usize, Vec<ClientId>>,
-    /// The earliest time of the next round, which limits the rate.
-    pub next_round: BootTime,
     /// The time of the last round that succeeded, and the error of a later one.
     pub succeeded_at: BootTime,
     pub error: Option<String>,
+    /// The message of the condition, and the time of its next update.
+    pub message: String,
+    next_message: BootTime,
 }
 
 /// The action of one round.
@@ -47,23 +56,26 @@ pub(crate) enum Next {
     Wait,
     Balanced,
     /// Give up, for this reason.
-    Stop(&'static str),
+    Stop(String),
 }
 
 impl Run {
-    pub(crate) fn new(now: BootTime) -> Self {
+    pub(crate) fn new(began: Timestamp, now: BootTime) -> Self {
         Self {
+            began,
             first: Vec::new(),
             last: Vec::new(),
             checkpoint: Vec::new(),
             expected: 0,
-            disconnects: 0,
+            peak: 0,
+            logged_off: 0,
+            logged_off_until: now,
+            disconnects: Disconnects::default(),
             disconnects_at_checkpoint: 0,
-            disconnected_at: now,
-            candidates: BTreeMap::new(),
-            next_round: now,
             succeeded_at: now,
             error: None,
+            message: MESSAGE.to_owned(),
+            next_message: now,
         }
     }
 
@@ -75,27 +87,35 @@ impl Run {
         }
         self.last = counts.to_vec();
         if counts.len() != self.first.len() {
-            return Next::Stop("another writer changed the replica count");
+            return Next::Stop("another writer changed the replica count".to_owned());
         }
+        let disconnects = self.disconnects.count;
         if moved(&self.checkpoint, counts) >= MIN_MOVED {
             self.checkpoint = counts.to_vec();
-            self.disconnects_at_checkpoint = self.disconnects;
+            self.disconnects_at_checkpoint = disconnects;
         }
 
         let total: u64 = counts.iter().sum();
-        let is_waiting = now.since(self.disconnected_at) < MAX_WAIT;
+        let is_waiting = disconnects > 0 && now.since(self.disconnects.last) < RECONNECT_TIME;
+        self.peak = self.peak.max(total);
+        if !is_waiting {
+            // No disconnect caused the decline during the wait, so assume that it had the same pace before.
+            let seconds = now.since(self.logged_off_until).as_secs();
+            self.logged_off += (self.peak - total) * seconds / RECONNECT_TIME.as_secs();
+            self.logged_off_until = now;
+        }
         let at_start: u64 = self.first.iter().sum();
-        let missing = at_start.saturating_sub(total).min(self.disconnects);
-        if !is_waiting && missing > self.disconnects.div_ceil(4) {
-            return Next::Stop("many clients have not come back; check that clients reconnect within a minute");
+        let fall = at_start.saturating_sub(total);
+        let missing = fall.saturating_sub(self.logged_off).min(disconnects);
+        let tolerated = disconnects.div_ceil(4);
+        if !is_waiting && missing > tolerated {
+            return Next::Stop(format!(
+                "the connections have fallen by {fall}; check that clients reconnect within a minute"
+            ));
         }
         self.expected = if is_waiting { self.expected.max(total) } else { total };
-        let members = counts.len() as u64;
-        // Allow 20% above the mean, and at least one connection, because a few clients cannot be spread evenly.
-        let limit = (self.expected * 6 / (members * 5)).max(self.expected / members + 1);
-        let fullest = counts.iter().copied().enumerate().max_by_key(|(_, count)| *count);
-        let (member, most) = fullest.unwrap_or_default();
-        if most <= limit {
+        let (member, excess) = excess(counts, self.expected);
+        if excess == 0 {
             return if total < self.expected {
                 Next::Wait
             } else {
@@ -104,28 +124,34 @@ impl Run {
         }
 
         let budget = at_start * 3 / 2;
-        let allowed = budget.min(self.disconnects_at_checkpoint + MAX_DISCONNECTS_WITHOUT_PROGRESS);
-        if self.disconnects < allowed {
-            let clients = (most - limit).min(allowed - self.disconnects);
-            Next::Disconnect { member, clients }
-        } else if is_waiting {
-            Next::Wait
-        } else if allowed == budget && moved(&self.first, counts) > 0 {
-            Next::Stop(
-                "it has used its budget of 1.5 disconnects for each connection; check that the load balancer \
-                 spreads new connections evenly",
-            )
-        } else {
-            Next::Stop(
-                "the disconnected clients do not reach the other members; turn off the load balancer's session affinity",
-            )
+        let without_progress = (DISCONNECTS_PER_MEMBER * counts.len() as u64).max(100);
+        let allowed = budget.min(self.disconnects_at_checkpoint + without_progress);
+        let may_go_offline = MAX_MISSING.max(tolerated + 1).saturating_sub(missing);
+        let clients = excess.min(allowed.saturating_sub(disconnects)).min(may_go_offline);
+        if clients > 0 {
+            self.peak = 0;
+            return Next::Disconnect { member, clients };
         }
+        if is_waiting {
+            return Next::Wait;
+        }
+        let why = if allowed == budget && moved(&self.first, counts) > 0 {
+            "it has used its budget of 1.5 disconnects for each connection; check that the load balancer spreads new \
+             connections evenly"
+        } else {
+            "the disconnected clients do not reach the other members; turn off the load balancer's session affinity"
+        };
+        Next::Stop(why.to_owned())
     }
 
-    /// Counts a disconnect request. One that fails counts too, because it may have taken effect.
-    pub(crate) fn record_disconnect(&mut self, now: BootTime) {
-        self.disconnects += 1;
-        self.disconnected_at = now;
+    /// Puts the current counts into the message, at most once a minute. Returns whether it did.
+    pub(crate) fn update_message(&mut self, now: BootTime) -> bool {
+        if now < self.next_message {
+            return false;
+        }
+        self.next_message = now.plus(MESSAGE_INTERVAL);
+        self.message = format!("{MESSAGE}, {}", self.describe());
+        true
     }
 
     /// Describes the progress, such as "after 270 disconnects (connections were 300, 0, 0, and are 120, 88, 92)".
@@ -136,11 +162,26 @@ impl Run {
         let list = |counts: &[u64]| counts.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
         format!(
             "after {} disconnects (connections were {}, and are {})",
-            self.disconnects,
+            self.disconnects.count,
             list(&self.first),
             list(&self.last)
         )
     }
+}
+
+/// Returns the fullest member, and how many of its clients must move at least for every member to have 0.5 to 1.2 times
+/// the mean. `expected` includes the clients that have yet to reconnect.
+fn excess(counts: &[u64], expected: u64) -> (usize, u64) {
+    let members = counts.len() as u64;
+    let mean = expected / members;
+    // Allow a difference of one connection, because a few clients cannot be spread evenly.
+    let upper = (expected * 6 / (members * 5)).max(mean + 1);
+    let lower = expected.div_ceil(members * 2).min(mean.saturating_sub(1));
+    let fullest = counts.iter().copied().enumerate().max_by_key(|(_, count)| *count);
+    let (member, most) = fullest.unwrap_or_default();
+    let arriving = (expected - counts.iter().sum::<u64>()) / members;
+    let least = counts.iter().min().unwrap_or(&0) + arriving;
+    (member, most.saturating_sub(upper).max(lower.saturating_sub(least)))
 }
 
 /// Returns how many connections the members below the mean have gained. Their share of newly arrived clients does not

@@ -243,7 +243,9 @@ impl MemberClient for Brokers {
     }
 
     fn disconnect<'a>(&'a self, _: RebalanceMember<'a>, id: &'a ClientId) -> BoxFuture<'a, Result<(), String>> {
-        self.clients.lock().unwrap().disconnect(id, &self.members());
+        let mut open = self.members();
+        open.retain(|member| !self.excluded().contains(member));
+        self.clients.lock().unwrap().disconnect(id, &open);
         ready(Ok(())).boxed()
     }
 

@@ -3,6 +3,7 @@
 
 pub(super) mod decisions;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Leave, Wait, Work};
 use autoscaler_core::{Continuity, Seconds};
+use jiff::Timestamp;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -41,6 +43,8 @@ pub(super) struct TestCluster {
     pub(super) cooldown: Seconds,
     /// The node of every pod.
     pub(super) node: Option<&'static str>,
+    /// The pods that have been running and Ready since a known time.
+    started: BTreeMap<u32, Timestamp>,
 }
 
 /// The phase just before the commit: the member's listeners are closed, and the next step cannot be undone.
@@ -98,6 +102,7 @@ impl TestCluster {
             is_watch_silent: false,
             cooldown: Seconds::ZERO,
             node: Some("node"),
+            started: BTreeMap::new(),
         };
         cluster.control();
         cluster
@@ -248,6 +253,19 @@ impl TestCluster {
         panic!("{cut:?} is never reached: {}", self.describe());
     }
 
+    /// Starts a pod's container anew, without clients. The pod is Ready from now on, even if it has not joined.
+    pub(super) fn restart(&mut self, ordinal: u32) {
+        self.started.insert(ordinal, self.context.clock.now());
+        self.clients().evict(ordinal);
+    }
+
+    /// Simulates this many seconds.
+    pub(super) async fn run_for(&mut self, desired: u32, seconds: u32) {
+        for _ in 0..seconds {
+            self.turn(desired).await;
+        }
+    }
+
     /// Restarts the exited process of a pod, as the kubelet does.
     pub(super) fn start_again(&self, ordinal: u32) {
         self.brokers.start_again(ordinal);
@@ -388,7 +406,7 @@ impl TestCluster {
         } else {
             "False"
         };
-        json!({
+        let mut pod = json!({
             "metadata": {
                 "name": format!("web-{ordinal}"), "namespace": "default", "uid": format!("uid-{ordinal}"),
                 "labels": {"app": "web"},
@@ -396,7 +414,12 @@ impl TestCluster {
             },
             "spec": {"containers": [], "nodeName": self.node},
             "status": {"podIP": format!("10.0.0.{ordinal}"), "conditions": [{"type": "Ready", "status": ready}]},
-        })
+        });
+        if let Some(at) = self.started.get(&ordinal) {
+            pod["status"]["conditions"] = json!([{"type": "Ready", "status": "True", "lastTransitionTime": at}]);
+            pod["status"]["containerStatuses"] = json!([{"name": "vernemq", "state": {"running": {"startedAt": at}}}]);
+        }
+        pod
     }
 
     /// Delivers the autoscaler's newest version, as the watch would.

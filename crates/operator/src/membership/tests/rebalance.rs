@@ -1,4 +1,4 @@
-//! Tests when a rebalance starts, how fast it moves clients, and why it stops (M23).
+//! Tests when a rebalance follows a scale-up, how fast it moves clients, and why it stops (M23).
 
 use std::sync::MutexGuard;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::api_server::scripted::stateful_set;
 
 impl TestCluster {
     /// Creates a cluster with `spec.rebalance`, whose members have these numbers of clients.
-    fn with_clients(counts: &[u32]) -> Self {
+    pub(super) fn with_clients(counts: &[u32]) -> Self {
         let mut cluster = Self::new(counts.len().try_into().unwrap());
         cluster.edit_spec("rebalance", json!({}));
         cluster.take_over();
@@ -25,25 +25,40 @@ impl TestCluster {
     }
 
     /// Returns a cluster that has scaled from 1 to 3, and has begun to move its 300 clients.
-    async fn rebalancing() -> Self {
+    pub(super) async fn rebalancing() -> Self {
         let mut cluster = Self::with_clients(&[300]);
         cluster.until_steady(3).await;
         assert_eq!(cluster.condition("AbleToRebalance").0, "Rebalancing");
         cluster
     }
 
-    fn clients(&self) -> MutexGuard<'_, Clients> {
+    pub(super) fn clients(&self) -> MutexGuard<'_, Clients> {
         self.brokers.clients.lock().unwrap()
     }
 
-    fn disconnects(&self) -> usize {
+    pub(super) fn disconnects(&self) -> usize {
         self.clients().disconnects.len()
     }
 
+    /// Simulates a second during an operation or a rebalance, and otherwise the 15 seconds until the next evaluation.
+    async fn next_turn(&mut self, desired: u32) {
+        if self.autoscaler.membership.due().is_none() {
+            tokio::time::advance(Duration::from_secs(14)).await;
+        }
+        self.turn(desired).await;
+    }
+
+    pub(super) async fn wait(&mut self, desired: u32, seconds: u64) {
+        let began = tokio::time::Instant::now();
+        while began.elapsed().as_secs() < seconds {
+            self.next_turn(desired).await;
+        }
+    }
+
     /// Runs until the condition has this reason, and returns its message.
-    async fn until_reason(&mut self, desired: u32, expected: &str) -> String {
+    pub(super) async fn until_reason(&mut self, desired: u32, expected: &str) -> String {
         for _ in 0..900 {
-            self.turn(desired).await;
+            self.next_turn(desired).await;
             let (reason, message) = self.condition("AbleToRebalance");
             if reason == expected {
                 return message;
@@ -58,7 +73,7 @@ impl TestCluster {
 #[case::clients_that_reconnect_slowly(&[300], 3, 45, 120)]
 #[case::two_to_three(&[600, 600], 3, 1, 480)]
 #[case::few_clients(&[4], 2, 1, 3)]
-#[case::sixth_member_moves_no_client(&[100; 5], 6, 1, 100)]
+#[case::clients_with_a_back_off_of_a_minute(&[300], 3, 65, 120)]
 #[case::no_clients(&[0], 2, 1, 0)]
 #[tokio::test(start_paused = true)]
 async fn m23_clients_move_once_at_the_limited_rate_until_the_fullest_member_is_near_the_mean(
@@ -81,7 +96,7 @@ async fn m23_clients_move_once_at_the_limited_rate_until_the_fullest_member_is_n
 
     cluster.clients().add(0, 1000);
     cluster.take_over();
-    cluster.until_steady(members).await;
+    cluster.wait(members, 400).await;
     assert_eq!(cluster.condition("AbleToRebalance").0, "ClientsBalanced");
     assert_eq!(cluster.disconnects(), times.len());
 }
@@ -118,7 +133,7 @@ async fn m23_newly_arriving_clients_do_not_count_as_moved(
     cluster.clients().sticky = sticky;
     cluster.clients().reconnect_after = Duration::from_secs(2);
     cluster.until_reason(3, "Rebalancing").await;
-    for _ in 0..100 {
+    for _ in 0..130 {
         (0..3).for_each(|member| cluster.clients().add(member, 2));
         cluster.turn(3).await;
     }
@@ -140,6 +155,72 @@ async fn m23_rebalance_does_not_succeed_by_losing_clients(#[case] rounds: u32, #
     cluster.until_reason(3, reason).await;
 }
 
+#[rstest]
+#[case::sixth(5, 42)]
+#[case::ninth(8, 45)]
+#[tokio::test(start_paused = true)]
+async fn m23_one_member_that_joins_many_gets_half_of_the_mean(#[case] members: u32, #[case] half: u32) {
+    let mut cluster = TestCluster::with_clients(&vec![100; members as usize]);
+    cluster.clients().reconnect_after = Duration::from_secs(3);
+    cluster.until_reason(members + 1, "ClientsBalanced").await;
+    let count = cluster.clients().count(members);
+    assert!((half..half + 3).contains(&count), "{count}");
+}
+
+#[rstest]
+#[tokio::test(start_paused = true)]
+async fn m23_rebalance_stops_with_100_clients_offline_if_half_of_them_do_not_reconnect(#[values(10, 32)] rate: u32) {
+    let mut cluster = TestCluster::with_clients(&[1000]);
+    cluster.edit_spec("rebalance", json!({"clientsPerSecond": rate}));
+    cluster.clients().lost = 5;
+    let message = cluster.until_reason(3, "RebalanceStopped").await;
+    assert_eq!((0..3).map(|member| cluster.clients().count(member)).sum::<u32>(), 900);
+    assert!(message.contains("fallen by 100"), "{message}");
+    assert!(
+        message.contains(&format!("after {} disconnects", cluster.disconnects())),
+        "{message}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn m23_status_shows_new_counts_once_a_minute() {
+    let mut cluster = TestCluster::with_clients(&[2000]);
+    cluster.report_early().await;
+    cluster.until_reason(3, "Rebalancing").await;
+    let before = cluster.server.statuses().len();
+    cluster.run_for(3, 130).await;
+    assert_eq!(cluster.server.statuses().len() - before, 3);
+    let (_, message) = cluster.condition("AbleToRebalance");
+    assert!(message.contains("were 2000, 0, 0, and are 1200, 400, 400"), "{message}");
+    assert!(
+        cluster.object()["status"]["summary"]
+            .as_str()
+            .unwrap()
+            .ends_with(&message)
+    );
+}
+
+#[rstest]
+#[case::all_reconnect(0, "ClientsBalanced")]
+#[case::half_reconnect(5, "RebalanceStopped")]
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: make test-extended"]
+async fn m23_clients_that_log_off_by_themselves_do_not_count_as_lost(#[case] lost: usize, #[case] reason: &str) {
+    let mut cluster = TestCluster::with_clients(&[2000, 2000]);
+    cluster.clients().lost = lost;
+    cluster.until_reason(3, "Rebalancing").await;
+    for _ in 0..600 {
+        for member in [0, 0, 1, 1] {
+            cluster.clients().log_off(member);
+        }
+        cluster.turn(3).await;
+        if cluster.condition("AbleToRebalance").0 != "Rebalancing" {
+            break;
+        }
+    }
+    assert_eq!(cluster.condition("AbleToRebalance").0, reason);
+}
+
 fn roll_out(cluster: &mut TestCluster) {
     let mut target = cluster.server.found(&stateful_set("web")).unwrap();
     target["metadata"]["generation"] = json!(2);
@@ -151,7 +232,7 @@ fn roll_out(cluster: &mut TestCluster) {
 #[case::rollout(roll_out, 3, "RebalanceStopped", "rollout")]
 #[case::scaled_to_zero(|it: &mut TestCluster| it.scale_by_hand(0), 3, "RebalanceStopped", "spec.replicas 0")]
 #[case::scaled_by_hand(|it: &mut TestCluster| it.scale_by_hand(4), 4, "RebalanceStopped", "another writer")]
-#[case::new_leader(TestCluster::kill, 3, "RebalanceStopped", "new leader")]
+#[case::new_leader(TestCluster::kill, 3, "RebalancePending", "steady")]
 #[case::leave(|_: &mut TestCluster| (), 2, "WaitingForScaleUp", "")]
 #[case::field_removed(|it: &mut TestCluster| it.edit_spec("rebalance", json!(null)), 3, "", "")]
 #[tokio::test(start_paused = true)]

@@ -50,3 +50,37 @@ async fn decision_names_the_value_that_began_the_leave_although_the_load_has_ret
     let line = cluster.object()["status"]["decisions"][0].to_string();
     assert!(line.contains("3 -> 2: metric load: 50 per replica"), "{line}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn m8_ready_pod_that_no_member_lists_is_reported_after_the_gossip_time() {
+    let mut cluster = TestCluster::new(3);
+    cluster.prevent_join(3);
+    cluster.run_for(4, 90).await;
+    cluster.restart(3);
+    cluster.run_for(4, 29).await;
+    assert_eq!(cluster.condition("MembershipHealthy").0, "MembersAgree");
+    cluster.run_for(4, 2).await;
+    let (reason, message) = cluster.condition("MembershipHealthy");
+    assert_eq!(reason, "MembersDisagree");
+    assert!(
+        message.starts_with("pod web-3 is Ready") && cluster.stable().contains(&message),
+        "{message}"
+    );
+    cluster.join_after_next_check(3);
+    cluster.run_for(4, 2).await;
+    assert_eq!(cluster.condition("MembershipHealthy").0, "MembersAgree");
+}
+
+#[tokio::test(start_paused = true)]
+async fn m8_ready_pod_that_another_writer_added_and_no_member_lists_is_reported() {
+    let mut cluster = TestCluster::new(3);
+    cluster.run_for(3, 5).await;
+    cluster.prevent_join(3);
+    cluster.scale_by_hand(4);
+    cluster.restart(3);
+    for _ in 0..35 {
+        cluster.pass(Some(load(4.0)), &mut Vec::new()).await;
+    }
+    let (_, message) = cluster.condition("MembershipHealthy");
+    assert!(message.starts_with("pod web-3 is Ready"), "{message}");
+}
