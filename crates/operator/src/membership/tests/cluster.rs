@@ -26,7 +26,8 @@ use crate::autoscaler::membership::CurrentOperation;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
 use crate::profiles::Profiles;
-use crate::reconcile::{Turn, poll_members_while, run_membership_check, take_turn};
+use crate::reconcile::members::{poll_members_while, run_membership_check};
+use crate::reconcile::{Turn, take_turn};
 use crate::report::report;
 
 /// The fixture for the tests of membership operations.

@@ -1,0 +1,117 @@
+//! Connects evaluations with the membership checks of `spec.membership`. No other module uses both.
+
+use std::pin::pin;
+
+use autoscaler_api::Mode;
+use autoscaler_core::membership::Stop;
+use autoscaler_core::{Replicas, explain};
+use futures::future::{Either, select};
+use jiff::Timestamp;
+use tokio_util::sync::CancellationToken;
+
+use crate::act::Acted;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::membership::intent::Intent;
+use crate::context::Context;
+use crate::membership;
+use crate::report::report_membership_check;
+
+/// Makes an evaluation's result the goal of membership operations, and runs a check if one is due. Without
+/// `spec.membership`, it only cleans up after the removal of that field.
+pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
+    let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
+    let intent = intent_of(undecided, acted);
+    let explanation = if autoscaler.has_members() {
+        explanation_of(acted)
+    } else {
+        None
+    };
+    autoscaler
+        .membership
+        .record_evaluation(&autoscaler.snapshot, intent, explanation);
+    Box::pin(reconcile_members(context, autoscaler)).await;
+}
+
+/// Awaits a metric query, and keeps running membership checks meanwhile. Otherwise a hanging source could delay the
+/// removal of a member that has left (M2, M19). If a check scaled the target, also returns the new replica count and
+/// the current time.
+///
+/// Returns `None` if leadership ends first. A check that has begun is never cancelled, because it may be writing (M15).
+pub(crate) async fn poll_members_while<T>(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    stop: &CancellationToken,
+    response: impl Future<Output = T>,
+) -> Option<(T, Option<(Replicas, Timestamp)>)> {
+    membership::resume(
+        context,
+        &autoscaler.snapshot,
+        &autoscaler.spec,
+        &mut autoscaler.membership,
+    );
+    let before = autoscaler.memory.history.last_replicas;
+    let mut response = pin!(stop.run_until_cancelled(response));
+    let response = loop {
+        let due = match autoscaler.membership.due() {
+            Some(due) if autoscaler.membership.is_busy() => due,
+            Some(_) | None => break response.await,
+        };
+        tokio::select! {
+            biased;
+            response = &mut response => break response,
+            () = context.clock.sleep_until(due) => {}
+        }
+        if let Either::Right((response, check)) =
+            select(Box::pin(run_membership_check(context, autoscaler)), &mut response).await
+        {
+            check.await;
+            break response;
+        }
+    };
+    let response = response?;
+    if stop.is_cancelled() {
+        return None;
+    }
+    let resized = autoscaler
+        .memory
+        .history
+        .last_replicas
+        .filter(|replicas| Some(*replicas) != before);
+    Some((
+        response,
+        resized.map(|replicas| (replicas, autoscaler.now(&context.clock))),
+    ))
+}
+
+/// Runs and reports a membership check, between two evaluations or while a query is pending.
+pub(crate) async fn run_membership_check(context: &Context, autoscaler: &mut Autoscaler) {
+    reconcile_members(context, autoscaler).await;
+    report_membership_check(context, autoscaler).await;
+}
+
+async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
+    let mut parts = autoscaler.membership_parts(&context.clock);
+    Box::pin(membership::reconcile_members(context, &mut parts)).await;
+    let outcome = parts.outcome;
+    autoscaler.apply_check_outcome(outcome);
+}
+
+/// Explains the decision that membership operations follow.
+fn explanation_of(acted: &Acted) -> Option<String> {
+    let decided = acted.decided()?;
+    let decision = decided.free.as_deref().unwrap_or(&decided.decision);
+    match decision.change() {
+        Some(_) => Some(explain::why(decision, decision.desired)),
+        // A limit that holds the count does not explain the write of an operation that has already begun.
+        None => explain::reason(decision),
+    }
+}
+
+/// Converts the result of an evaluation to an `Intent`. Nothing else of the evaluation affects membership operations.
+fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
+    match acted {
+        Acted::Decided { decided, .. } if decided.seen.mode != Mode::Active => undecided.stopped_by(Stop::NotActive),
+        Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_deref()),
+        Acted::Blocked { blocked, .. } => undecided.blocked(blocked.reason),
+    }
+}

@@ -1,0 +1,122 @@
+//! The steps of an evaluation up to its decision. A result of `None` means that leadership has ended.
+
+use tokio_util::sync::CancellationToken;
+
+use super::members::poll_members_while;
+use crate::autoscaler::Autoscaler;
+use crate::context::Context;
+use crate::evaluate::busy_pods::add_busy_pods;
+use crate::evaluate::decide::{Decided, Plan};
+use crate::evaluate::empty_rates;
+use crate::evaluate::histories::fetch_histories;
+use crate::evaluate::latency;
+use crate::evaluate::observe::{self, Input, Seen};
+use crate::evaluate::probe::probe_metrics;
+use crate::evaluate::read::{explain_empty_results, read_all};
+use crate::throttle::Permit;
+
+/// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs
+/// none, because its membership checks must not be delayed (M2).
+pub(super) async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
+    if autoscaler.has_members() {
+        return Permit::default();
+    }
+    let began = context.clock.boot();
+    let source = autoscaler.spec.as_ref().ok().and_then(|spec| spec.sources().next());
+    let permit = context.throttle.permit(source.unwrap_or_default()).await;
+    let wait = context.clock.boot().since(began);
+    autoscaler.queue_entry.add_wait(wait);
+    autoscaler.queue_entry.throttled += wait;
+    permit
+}
+
+/// Reads the target and any conflicting autoscalers from the watches. `Err` has the plan of a blocked evaluation.
+pub(super) async fn observe(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    is_retry: bool,
+    stop: &CancellationToken,
+) -> Option<Result<Box<Seen>, Plan>> {
+    let now = autoscaler.now(&context.clock);
+    autoscaler.choose_sources(&context.sources);
+    let input = Input {
+        context,
+        snapshot: &autoscaler.snapshot,
+        spec: &autoscaler.spec,
+        outdated_crd: autoscaler.status.outdated_crd.as_deref(),
+        has_members: autoscaler.has_members(),
+        has_operation: autoscaler.membership.is_busy(),
+        is_retry,
+        now,
+    };
+    let observed = Box::pin(observe::observe(input, &mut autoscaler.memory, &mut autoscaler.pods));
+    let observed = stop.run_until_cancelled(observed).await?;
+    if stop.is_cancelled() {
+        return None;
+    }
+    Some(observed.map_err(|blocked| Plan::blocked(blocked, autoscaler.spec.as_ref().ok(), &mut autoscaler.memory)))
+}
+
+/// Queries the metrics. Unless there is a conflict, it then confirms an unanswered scale write, and queries the history
+/// of a forecast and the recent samples of a latency, if those are due.
+pub(super) async fn read(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    mut seen: Box<Seen>,
+    stop: &CancellationToken,
+) -> Option<Box<Seen>> {
+    let read = read_all(context, &seen, autoscaler.memory.cap);
+    let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
+    (seen.observation.readings, seen.details, seen.cap_reading) = read;
+    explain_empty_results(&mut seen, &mut autoscaler.had_value);
+    if seen.conflict.is_some() {
+        return Some(seen);
+    }
+    let mut seen = seen.resized(resized);
+    fetch_histories(&seen, &mut autoscaler.forecasts);
+
+    let found = seen.observation.replicas;
+    if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {
+        autoscaler.record_change(change);
+    }
+
+    let outdated = latency::find_outdated(&seen, &mut autoscaler.memory);
+    if !outdated.is_empty() {
+        let read = Box::pin(latency::read_recent(context, &seen, outdated));
+        let (findings, resized) = poll_members_while(context, autoscaler, stop, read).await?;
+        latency::record_evidence(&findings, &mut autoscaler.memory);
+        seen.details.findings.extend(findings);
+        seen = seen.resized(resized);
+    }
+    Some(seen)
+}
+
+/// Decides, and decides again after each step that only some decisions need: the check of empty rates, the probes, and
+/// the query for busy pods.
+pub(super) async fn decide(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    seen: Box<Seen>,
+    stop: &CancellationToken,
+) -> Option<Decided> {
+    let mut decided = Decided::new(seen, autoscaler);
+    let due = empty_rates::find_due(&decided, &mut autoscaler.checked_results);
+    if !due.is_empty() {
+        let check = Box::pin(empty_rates::check(context, &decided, due));
+        let (checks, resized) = poll_members_while(context, autoscaler, stop, check).await?;
+        let mut seen = decided.seen.resized(resized);
+        empty_rates::apply(checks, &mut seen, autoscaler);
+        decided = Decided::new(seen, autoscaler);
+    }
+    if decided.needs_probe() {
+        let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
+        let seen = decided.probed(probed).resized(resized);
+        decided = Decided::new(seen, autoscaler);
+    }
+    if let Some(spec) = decided.seen.spec.busy_pods.clone() {
+        let seen = Box::pin(add_busy_pods(context, autoscaler, decided, &spec));
+        let seen = stop.run_until_cancelled(seen).await?;
+        decided = Decided::new(seen, autoscaler);
+    }
+    Some(decided)
+}
