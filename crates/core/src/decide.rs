@@ -28,6 +28,7 @@ mod lock;
 mod propose;
 mod read;
 mod remember;
+mod request_probe;
 mod sleep;
 mod stabilize;
 
@@ -56,6 +57,7 @@ pub fn decide_with(
     now: Timestamp,
 ) -> Decision {
     let mut pipeline = Pipeline::new(policy, observation, details, history, now);
+    // A target at zero replicas, or one that a schedule switches off, skips the steps.
     if observation.replicas == Replicas::ZERO {
         return if pipeline.is_scaled_to_zero() {
             pipeline.wake()
@@ -69,9 +71,13 @@ pub fn decide_with(
         pipeline.forget_metrics();
         return pipeline.scale_down_to_schedule(Replicas::ZERO);
     }
+
+    // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(merged.proposal);
+    // 2. Remember it for the stabilization windows.
     let wanted = pipeline.remember(&merged, estimate.lasting).max(estimate.now);
+    // 3. Bound it.
     let (_, max) = details.scheduled.effective_bounds(policy.bounds);
     if pipeline.base > max {
         return pipeline.scale_down_to_schedule(max);
@@ -79,39 +85,21 @@ pub fn decide_with(
     let wanted = pipeline.keep_malformed_minimum(wanted);
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.update_idle_timer();
-    // Request a probe if a data check held the replica count at the previous evaluation. Otherwise an unprobed reading
-    // would release that hold, and the wait before a scale to zero would restart each time that a probe finds the cause
-    // again.
-    let was_held = !history.not_fresh_since.is_empty() || !history.estimated_since.is_empty();
-    let counts_down_again = was_held && pipeline.history.sleep.idle_since.is_some();
-    // A forecast learns from a reading even while a maximum or a cap holds the replica count, and may act on it later.
-    let is_learned = !details.forecasts.is_empty() && (wanted > bounded || pipeline.trail.cap.is_some());
-    let matters = bounded != pipeline.base || is_idle || counts_down_again || is_learned;
-    let is_unverified = matters && read::any_unprobed(observation);
-    if is_unverified || is_idle && pipeline.would_wake().is_none() {
-        pipeline.needs_probe = true;
-        // Keep the start times of the estimates, because only a probe can show that the missing pods have data again.
-        pipeline.history.estimated_since.clone_from(&history.estimated_since);
-        let held = pipeline.base;
-        return pipeline.finish(held);
+    // 4. Request a probe before acting on unchecked data.
+    if pipeline.must_probe_first(history, wanted, bounded, is_idle) {
+        return pipeline.request_probe(history);
     }
-    let stable = pipeline.stabilize(bounded);
-    let desired = if is_idle {
-        pipeline.scale_to_zero(stable)
-    } else {
-        stable
-    };
-    let limited = pipeline.limit_rate(desired);
-    let cooled = pipeline.cool_down(limited);
-    let unlocked = pipeline.lock(cooled);
-    let allowed = pipeline.spare_busy_pods(unlocked);
-    pipeline.finish(allowed)
-}
-
-/// A limit that prevents any change of the replica count.
-struct Hold {
-    /// The time when the hold ends, if known.
-    until: Option<Timestamp>,
+    // 5. Stabilize it.
+    let mut desired = pipeline.stabilize(bounded);
+    if is_idle {
+        desired = pipeline.scale_to_zero(desired);
+    }
+    // 6 to 9. Each limit can make the change smaller, or delay it.
+    desired = pipeline.limit_rate(desired);
+    desired = pipeline.cool_down(desired);
+    desired = pipeline.lock(desired);
+    desired = pipeline.spare_busy_pods(desired);
+    pipeline.finish(desired)
 }
 
 /// The state of one decision in progress. Each step is a method in its own file.
@@ -224,17 +212,30 @@ impl<'a> Pipeline<'a> {
     /// This includes limits that take effect only once the stabilization window has passed. Otherwise the reported time
     /// would move when the window ends (R24).
     fn next_change(&self) -> Option<Timestamp> {
-        let mut limits = self.trail.limits.iter().filter(|limit| !limit.cause.is_bound());
-        let direction = self.direction_to(limits.clone().next()?.wanted)?;
-        // Skip limits that only make the change smaller, because they do not delay it.
-        let blocking = limits.by_ref().filter(|limit| limit.allowed == self.base);
-        let held = blocking
-            .map(|limit| Hold { until: limit.until })
-            .chain(self.cooldown_end(direction).map(|ends| Hold { until: Some(ends) }))
-            .chain(self.locked(direction))
-            .map(|hold| hold.until)
-            .reduce(|one, other| Some(one?.max(other?)))??;
-        self.budget_available_at(direction, held)
+        let mut limits = self
+            .trail
+            .limits
+            .iter()
+            .filter(|limit| !limit.cause.is_bound())
+            .peekable();
+        let first = limits.peek()?;
+        let direction = self.direction_to(first.wanted)?;
+        let mut latest = self.cooldown_end(direction);
+        for limit in limits {
+            // A limit that only makes the change smaller does not delay it.
+            if limit.allowed == self.base {
+                // If the end of one limit is unknown, so is the result.
+                let end = limit.until?;
+                latest = latest.max(Some(end));
+            }
+        }
+        if direction == Direction::Down
+            && let Some((_, until)) = self.scale_down_lock()
+        {
+            let end = until?;
+            latest = latest.max(Some(end));
+        }
+        self.budget_available_at(direction, latest?)
     }
 }
 

@@ -7,7 +7,7 @@
 
 use jiff::Timestamp;
 
-use super::{Hold, Pipeline};
+use super::Pipeline;
 use crate::decision::LimitCause;
 use crate::history::Gap;
 use crate::{Direction, Limit, Replicas, Rollout};
@@ -41,7 +41,7 @@ impl Pipeline<'_> {
         rollout.map(LimitCause::Rollout).or(skew)
     }
 
-    fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {
+    pub(super) fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {
         if let Some(cause) = self.target_lock() {
             return Some((cause, None));
         }
@@ -60,14 +60,6 @@ impl Pipeline<'_> {
             let metric = metric.clone();
             Some((LimitCause::AwaitsSamples { metric }, Some(*until)))
         })
-    }
-
-    /// Returns the lock that blocks scaling in `direction`, if any.
-    pub(super) fn locked(&self, direction: Direction) -> Option<Hold> {
-        match direction {
-            Direction::Up => None,
-            Direction::Down => self.scale_down_lock().map(|(_, until)| Hold { until }),
-        }
     }
 
     /// Returns whether the rollout still blocks scaling down. A stuck rollout is ignored after its progress deadline.

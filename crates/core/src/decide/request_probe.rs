@@ -1,0 +1,36 @@
+//! Postpones a decision until the caller has probed whether the data is recent and complete (R1, R2).
+
+use super::{Pipeline, read};
+use crate::{Decision, History, Replicas};
+
+impl Pipeline<'_> {
+    /// Returns whether the decision would rest on unchecked data. `stored` is the history before this decision, and
+    /// `bounded` is the count `wanted` within the bounds.
+    pub(super) fn must_probe_first(
+        &self,
+        stored: &History,
+        wanted: Replicas,
+        bounded: Replicas,
+        is_idle: bool,
+    ) -> bool {
+        // Request a probe if a data check held the replica count at the previous evaluation. Otherwise an unprobed
+        // reading would release that hold, and the wait before a scale to zero would restart each time that a probe
+        // finds the cause again.
+        let was_held = !stored.not_fresh_since.is_empty() || !stored.estimated_since.is_empty();
+        let counts_down_again = was_held && self.history.sleep.idle_since.is_some();
+        // A forecast learns from a reading even while a maximum or a cap holds the count, and may act on it later.
+        let is_learned = !self.details.forecasts.is_empty() && (wanted > bounded || self.trail.cap.is_some());
+        let matters = bounded != self.base || is_idle || counts_down_again || is_learned;
+        let is_unverified = matters && read::any_unprobed(self.observation);
+        is_unverified || (is_idle && self.would_wake().is_none())
+    }
+
+    /// Holds the replica count, and asks the caller to decide again after a probe.
+    pub(super) fn request_probe(mut self, stored: &History) -> Decision {
+        self.needs_probe = true;
+        // Keep the start times of the estimates, because only a probe can show that the missing pods have data again.
+        self.history.estimated_since.clone_from(&stored.estimated_since);
+        let held = self.base;
+        self.finish(held)
+    }
+}
