@@ -1,6 +1,48 @@
 //! Decides how many replicas a workload should have, and explains why.
 //!
-//! The entry point is [`Inputs::decide`], which calls [`decide_with`]. This crate reads no clock, does no I/O and uses
+//! One replica gets 145 requests a second, and the target value is 50 for each replica:
+//!
+//! ```
+//! use autoscaler_core::policy::{GROWTH_SETTLE, WarmUp};
+//! use autoscaler_core::*;
+//!
+//! let policy = Policy {
+//!     bounds: Bounds::new(Replicas::new(1), Replicas::new(10))?,
+//!     metrics: vec![MetricPolicy {
+//!         name: "requests".to_owned(),
+//!         target: Some(Target::new("requests", TargetKind::AverageValue, Quantity::from_units(50))?),
+//!         when_missing: WhenMissing::Hold,
+//!         when_nan: WhenNan::Hold,
+//!         look_back: Seconds::new(120),
+//!         warm_up: WarmUp::Sample,
+//!     }],
+//!     scale_up: ScalingRules::default_scale_up(),
+//!     scale_down: ScalingRules::default_scale_down(),
+//!     cooldown: Cooldown { up: Seconds::ZERO, down: Seconds::new(600) },
+//!     fallback: None,
+//!     interval: Seconds::new(15),
+//!     growth_settle: GROWTH_SETTLE,
+//! };
+//! let requests = Reading::Fresh { value: Quantity::from_units(145), evidence: Evidence::Probed };
+//! let observation = Observation {
+//!     replicas: Replicas::new(1),
+//!     ready: Some(Replicas::new(1)),
+//!     readings: vec![MetricReading::one("requests", requests)],
+//!     pods: None,
+//!     rollout: None,
+//!     clock_skew: None,
+//!     standing: Standing::Acts,
+//! };
+//!
+//! let decision = decide(&policy, &observation, &History::default(), "2027-01-04T09:00:00Z".parse()?);
+//!
+//! assert_eq!(decision.desired, Replicas::new(3));
+//! assert!(explain::summary(&decision).starts_with("scaling up from 1 to 3"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The formula is [`ratio::desired_replicas`].
+//! The operator calls [`Inputs::decide`], which calls [`decide_with`]. This crate reads no clock, does no I/O and uses
 //! no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
 //! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`], [`cap`] and [`queue`]
 //! compute further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down

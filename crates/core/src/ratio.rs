@@ -1,4 +1,4 @@
-//! The ratio of a load to its target value, in exact arithmetic.
+//! The HPA's formula, and the ratio of a load to its target value, in exact arithmetic.
 //!
 //! The HPA uses floats, in which 14 % of 50 replicas is 7.000000000000001 and rounds up to 8. Here a ratio stays a pair
 //! of integers until it is finally rounded up to whole replicas.
@@ -7,6 +7,22 @@ use std::cmp::Ordering;
 use std::fmt;
 
 use crate::{Quantity, Replicas};
+
+/// Returns `ceil(load / target)`: the replicas that a total load needs, if each takes `target`.
+///
+/// This is the HPA's formula, `ceil(replicas * load per replica / target)`, in which the current replicas cancel out.
+///
+/// ```
+/// use autoscaler_core::ratio::desired_replicas;
+/// use autoscaler_core::{Quantity, Replicas};
+///
+/// // 145 requests a second, at 50 for each replica.
+/// let replicas = desired_replicas(Quantity::from_units(145), Quantity::from_units(50));
+/// assert_eq!(replicas, Replicas::new(3));
+/// ```
+pub fn desired_replicas(load: Quantity, target: Quantity) -> Replicas {
+    Ratio::new(load, target).ceil()
+}
 
 /// The exact fraction `load / goal`, where the goal (the target value) is positive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +64,10 @@ impl Ratio {
         let one = one.unsigned_abs();
         cmp_products((self.load, one), (self.goal, low)).is_ge()
             && cmp_products((self.load, one), (self.goal, high)).is_le()
+    }
+
+    pub(crate) fn ceil(self) -> Replicas {
+        self.times_ceil(Replicas::new(1))
     }
 
     /// Returns `ceil(ratio * count)`, saturating at the largest replica count.

@@ -27,7 +27,7 @@ impl Pipeline<'_> {
             // There is no tolerance upward, because the pods must be Ready when the load arrives.
             self.current
         } else {
-            ratio.times_ceil(Replicas::new(1))
+            ratio.ceil()
         };
         self.trail.forecasts.push(ForecastStep {
             metric: step.metric.clone(),

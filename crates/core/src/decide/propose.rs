@@ -6,7 +6,7 @@ use super::Pipeline;
 use crate::decision::{Basis, Proposal};
 use crate::finding::queue_load;
 use crate::queue::{NAME as QUEUE, QueueLoad};
-use crate::ratio::Ratio;
+use crate::ratio::{Ratio, desired_replicas};
 use crate::{Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
 
 impl Pipeline<'_> {
@@ -82,10 +82,10 @@ impl Pipeline<'_> {
                 (Ordering::Less, TargetKind::Value) => (ratio.times_ceil(self.current), Basis::BelowTarget),
                 (Ordering::Greater, TargetKind::Value) => self.scale_up_by_ratio(metric, ratio),
                 (Ordering::Less, TargetKind::AverageValue | TargetKind::Utilization) => {
-                    (total.times_ceil(Replicas::new(1)), Basis::BelowTarget)
+                    (desired_replicas(load, target.amount()), Basis::BelowTarget)
                 }
                 (Ordering::Greater, TargetKind::AverageValue | TargetKind::Utilization) => {
-                    (total.times_ceil(Replicas::new(1)), Basis::AboveTarget)
+                    (desired_replicas(load, target.amount()), Basis::AboveTarget)
                 }
             }
         };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::queue::QueuePart;
-use autoscaler_core::{Quantity, Replicas, TargetKind, WhenMissing, ratio::Ratio};
+use autoscaler_core::{Quantity, TargetKind, WhenMissing, ratio::desired_replicas};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
 use autoscaler_promql::plan::GRAFANA_VARIABLE;
 use autoscaler_promql::{PlanError, PlannedQuery, When, label};
@@ -181,7 +181,7 @@ fn above_max_replicas(autoscaler: &Autoscaler, metric: &Metric, series: &Points)
         .target
         .filter(|target| target.kind() == TargetKind::AverageValue)?;
     let load = Quantity::from_f64(series.points.first()?.1)?;
-    let needed = Ratio::new(load, target.amount()).times_ceil(Replicas::new(1));
+    let needed = desired_replicas(load, target.amount());
     let most = autoscaler.policy.bounds.max();
     let (place, _) = metric.written_target()?;
     (needed > most).then(|| {
