@@ -210,12 +210,16 @@ async fn has_conflict(context: &Context, snapshot: &Snapshot) -> bool {
 }
 
 fn priority(autoscaler: &Autoscaler, &ScaleAttempt { from, to, .. }: &ScaleAttempt) -> Priority {
-    let is_short = |spec: &CompiledSpec| spec.policy.bounds.shortfall(from).is_some();
-    match (1_000 * u64::from(to.get())).checked_div(from.get().into()) {
-        _ if to < from => Priority::ScaleDown,
-        Some(factor) if !autoscaler.spec.as_ref().is_ok_and(is_short) => Priority::ScaleUp(Reverse(factor)),
-        Some(_) | None => Priority::Restore,
+    if to < from {
+        return Priority::ScaleDown;
     }
+    let is_below_minimum = |spec: &CompiledSpec| spec.policy.bounds.shortfall(from).is_some();
+    if from == Replicas::ZERO || autoscaler.spec.as_ref().is_ok_and(is_below_minimum) {
+        return Priority::Restore;
+    }
+    // The scale-up with the largest factor goes first.
+    let thousandths = 1_000 * u64::from(to.get()) / u64::from(from.get());
+    Priority::ScaleUp(Reverse(thousandths))
 }
 
 async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetView, attempt: ScaleAttempt) -> Effect {

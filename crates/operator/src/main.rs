@@ -14,19 +14,19 @@ static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 #[tokio::main]
 async fn main() -> ExitCode {
     let args = Args::read(std::env::args_os(), |name| std::env::var_os(name)).unwrap_or_else(|error| error.exit());
-    let logs = telemetry::install(&args);
-    match logs.map(|()| start(args)) {
-        Ok(started) => match started.await {
-            Ok(()) => return ExitCode::SUCCESS,
-            // Log the error and its causes as one line, in the configured log format.
-            Err(error) => tracing::error!(
-                error = format!("{error:#}"),
-                "the operator is exiting because of an error"
-            ),
-        },
-        Err(error) => print_error(&error.into()),
+    if let Err(error) = telemetry::install(&args) {
+        print_error(&error.into());
+        return ExitCode::FAILURE;
     }
-    ExitCode::FAILURE
+    if let Err(error) = start(args).await {
+        // Log the error and its causes as one line, in the configured log format.
+        tracing::error!(
+            error = format!("{error:#}"),
+            "the operator is exiting because of an error"
+        );
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
 }
 
 async fn start(args: Args) -> anyhow::Result<()> {
