@@ -1,4 +1,6 @@
 //! Tests against a real API server: the validation of the CRDs, the manifests, and the running operator.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 

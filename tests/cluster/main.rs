@@ -2,6 +2,8 @@
 //! stop.
 //!
 //! `make test-cluster` runs the tests one at a time, in isolated Linux namespaces: see `autoscaler_testkit::node`.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
 #![expect(

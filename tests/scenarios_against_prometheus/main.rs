@@ -1,5 +1,7 @@
 //! Loads the series of every scenario into a real Prometheus, and checks that `autoscaler-promql` gets the same
 //! readings there as the scenario runner computes. This shows that the numbers in the scenario files are realistic.
+//!
+//! Numbers such as R2 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 

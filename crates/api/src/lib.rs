@@ -15,6 +15,8 @@
 //! in case the installed CRD is older.
 //!
 //! This crate does no I/O.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(
     unreachable_pub,

@@ -50,6 +50,8 @@
 //!
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 mod backoff;
 pub mod cap;

@@ -6,7 +6,6 @@
 //! repeated only if the profile allows it. This module sends no requests and reads no clock.
 //!
 //! The **subject** is the member that leaves or joins, and the **survivors** are all other members.
-//! `docs/reference/rules.md` defines the rules M1 to M22.
 
 pub mod back_off;
 pub mod codec;

@@ -1,4 +1,6 @@
 //! The entry point of `kubectl mas`: parses the flags, prints the output and sets the exit code.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 mod autoscaler;
 mod cluster;

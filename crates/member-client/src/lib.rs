@@ -10,6 +10,8 @@
 //!
 //! This crate makes no decisions, stores nothing, has no Kubernetes client and does not read the wall clock. It never
 //! treats an unknown fact as true.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 mod act;
 mod check;

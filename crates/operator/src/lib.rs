@@ -1,35 +1,49 @@
 //! The MetricAutoscaler operator. It watches autoscalers, reads their metrics, scales their targets and reports the
-//! result in the status.
+//! result in the status. Start reading at `reconcile.rs`.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
+// The modules by layer. Imports point down only.
+
+// One task for each autoscaler, and one evaluation.
+mod controller;
+mod reconcile;
+
+// The steps of an evaluation, and the operations of `spec.membership`.
 mod act;
+mod busy_pods;
+mod evaluate;
+mod membership;
+mod report;
+
+// One autoscaler's state, and how it is stored.
+mod autoscaler;
+mod forecasts;
+mod queueing;
+mod status_store;
+
+// The clients, watches and limits that all autoscalers share.
+mod context;
+mod member_client;
+mod metrics_api;
+mod profiles;
+mod scrape_phases;
+mod sources;
+mod throttle;
+mod workload;
+
+// The API server, the Lease, and the process's own flags, endpoints and clock.
 mod admin;
 mod api_server;
 pub mod args;
-mod autoscaler;
-mod busy_pods;
 mod clock;
-mod context;
-mod controller;
-mod evaluate;
-#[cfg(test)]
-mod fixtures;
-mod forecasts;
 mod health;
 mod leader;
-mod member_client;
-mod membership;
-mod metrics_api;
 mod own_metrics;
-mod profiles;
-mod queueing;
-mod reconcile;
-mod report;
-mod scrape_phases;
-mod sources;
-mod status_store;
 pub mod telemetry;
-mod throttle;
-mod workload;
+
+#[cfg(test)]
+mod fixtures;
 
 pub use controller::run::{RunError, run};
 pub use own_metrics::reference::{

@@ -6,6 +6,8 @@
 //! ```text
 //! plan -> read -> (core proposes a change) -> probe -> checks -> (core decides again)
 //! ```
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 pub mod archive;
 pub mod checks;

@@ -5,6 +5,8 @@
 //! runs until it is stopped (`make fuzz TARGET=quantity`).
 //!
 //! When you fix a bug, add its input to `corpus/<target>/` under a descriptive name.
+//!
+//! Numbers such as R2 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(clippy::missing_panics_doc, reason = "fuzz targets report violations by panicking")]
 

@@ -3,6 +3,8 @@
 //! The model has brokers that leave in two steps and restart under the same UID, slow gossip, late and lost requests,
 //! manual changes by the user, and leader changes. It checks the operator's acts, and keeps the first safety violation
 //! in `Cluster::wrong`.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(missing_docs, reason = "self-explanatory fields and variants have no doc comment")]
 

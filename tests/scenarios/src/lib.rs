@@ -7,6 +7,8 @@
 //! No code here reads a clock, and only `suite.rs` reads files. `operator.rs` simulates the operator around the core:
 //! probing, scaling, status writes and restarts. Query results are computed from the series in `series.rs`. The
 //! membership scenarios in `tests/model` share `text.rs`, `suite.rs` and `time.rs`.
+//!
+//! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 pub mod forecast;
 mod operator;

@@ -1,4 +1,6 @@
 //! `make bench`: measures the runs of [`run`], and generates the results page.
+//!
+//! Numbers such as R2 refer to the rules in `docs/reference/rules.md`.
 
 #![expect(clippy::print_stdout, reason = "the benchmark prints its progress")]
 
