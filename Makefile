@@ -57,7 +57,7 @@ toolchain prerequisites:
 .PHONY: demo
 demo: export CARGO_TERM_COLOR := auto
 demo: prerequisites ## Watch two workloads and an etcd cluster scale on a real control plane (KEEP=1 stays up)
-	@test -x $(PROGRAMS)/demo || echo "The first build takes a few minutes, and the demo almost three."
+	@test -x $(PROGRAMS)/demo || echo "The first build takes a few minutes."
 	@$(WITH_SERVERS) demo $(BUILD) --bin demo --bin metric-autoscaler --bin kubectl-mas >/dev/null
 	@$(PROGRAMS)/demo
 
