@@ -1,17 +1,24 @@
 //! `make test-vernemq VERNEMQ=DIR`: the built-in profile on the brokers of a real VerneMQ release.
 
+mod crowd;
 mod devices;
+mod refill;
 mod story;
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::vernemq::{clients, release::Release};
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
+use kube::ResourceExt;
+use kube::api::ListParams;
 use rstest::rstest;
+use serde_json::{Value, json};
 
 use super::api_key::KEY;
 use super::member_cluster::{MemberCluster, TIMEOUT};
@@ -20,6 +27,14 @@ use super::member_cluster::{MemberCluster, TIMEOUT};
 const SESSIONS: u32 = 100;
 /// The port of the broker itself, where requests are not recorded.
 const PORT: u16 = 18_888;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Pods {
+    WithoutClaims,
+    WithClaims,
+    /// The pods have volume claims, and become Ready only after 90 seconds.
+    LikeTheGuide,
+}
 
 struct Brokers {
     cluster: MemberCluster,
@@ -30,19 +45,19 @@ impl Brokers {
     /// Starts the brokers one after the other. A pod is Ready as soon as its port is open, which is before it has
     /// joined.
     async fn start(count: u32, auth_mode: &str) -> Self {
-        Self::start_with(count, auth_mode, false).await
+        Self::start_with(count, auth_mode, Pods::WithoutClaims).await
     }
 
-    /// With `is_like_the_guide`, the brokers have volume claims, and become Ready only after 90 seconds.
-    async fn start_with(count: u32, auth_mode: &str, is_like_the_guide: bool) -> Self {
+    async fn start_with(count: u32, auth_mode: &str, pods: Pods) -> Self {
+        clients::raise_file_limit().unwrap();
         let directory = std::env::var_os("VERNEMQ").expect("run make test-vernemq VERNEMQ=DIR");
         let release = Release::open(Path::new(&directory)).unwrap();
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
-            (options.has_claims, options.ready_after) = (is_like_the_guide, 90);
+            (options.has_claims, options.ready_after) = (pods != Pods::WithoutClaims, 90);
             options.flags.push(format!("--auth-mode={auth_mode}"));
             let mut set = vernemq(&options, &release.program());
-            if is_like_the_guide {
+            if pods == Pods::LikeTheGuide {
                 let annotations = set["spec"]["template"]["metadata"]["annotations"].as_object_mut();
                 annotations
                     .unwrap()
@@ -66,6 +81,61 @@ impl Brokers {
         env.prometheus
             .add_target("vernemq", (address, PORT).into(), &labels)
             .unwrap();
+    }
+
+    /// Returns the number of connections of a broker that has one MQTT listener.
+    async fn connections(&self, ordinal: u32) -> u64 {
+        let listeners = Broker::at(self.address(ordinal).into())
+            .with_key(KEY)
+            .get("/api/v1/listener/show")
+            .await
+            .unwrap();
+        let mut rows = listeners.json["table"].as_array().unwrap().iter();
+        rows.find(|row| row["type"] == "mqtt").unwrap()["all_conns"]
+            .as_u64()
+            .unwrap()
+    }
+
+    /// Keeps the scrape targets in line with the pods, and reports the addresses of the Ready ones. Never returns.
+    async fn follow_pods(&self, set_endpoints: impl Fn(Vec<Ipv4Addr>)) {
+        let cluster = &self.cluster;
+        let mut scraped = BTreeSet::new();
+        loop {
+            let mut all = BTreeSet::new();
+            let mut ready = Vec::new();
+            for pod in cluster.pods().list(&ListParams::default()).await.unwrap() {
+                let Some(address) = cluster.kubelet.address(&cluster.env.namespace, &pod.name_any()) else {
+                    continue;
+                };
+                if !scraped.contains(&address) {
+                    self.scrape(&pod.name_any(), address);
+                }
+                all.insert(address);
+                let conditions = pod.status.unwrap_or_default().conditions.unwrap_or_default();
+                if conditions.iter().any(|it| it.type_ == "Ready" && it.status == "True") {
+                    ready.push(address);
+                }
+            }
+            for gone in scraped.difference(&all) {
+                cluster
+                    .env
+                    .prometheus
+                    .remove_target("vernemq", (*gone, PORT).into())
+                    .unwrap();
+            }
+            scraped = all;
+            set_endpoints(ready);
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    /// Returns a metric of the messages that the brokers receive in a second.
+    fn publish_rate(&self, target: u32) -> Value {
+        let query = format!(
+            r#"sum(rate(vernemq_mqtt_publish_received{{namespace="{}"}}[30s]))"#,
+            self.cluster.env.namespace
+        );
+        json!({"name": "publish-rate", "prometheus": {"query": query}, "target": {"averageValue": target}})
     }
 
     /// Gives the API key to the first broker. A new one gets it from the cluster.

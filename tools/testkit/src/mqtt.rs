@@ -40,9 +40,9 @@ impl Client {
             had_session: false,
             last: 0,
         };
-        // Set the user name and password flags. The keep-alive below is 60 seconds.
+        // Set the user name and password flags. The keep-alive below is the longest, because no pings are sent.
         let flags = 0xc0 | if clean { 2 } else { 0 };
-        let head = [&text("MQTT")[..], &[4, flags, 0, 60]].concat();
+        let head = [&text("MQTT")[..], &[4, flags, 0xff, 0xff]].concat();
         let body = [head, text(identifier), text("guest"), text("guest")].concat();
         client.send(CONNECT, &body).await?;
         let reply = client.expect(CONNACK).await?;
@@ -68,6 +68,11 @@ impl Client {
         let reply = self.expect(PUBACK).await?;
         assert_eq!(reply, number);
         Ok(())
+    }
+
+    /// Waits without a timeout until a packet arrives or the connection ends.
+    pub async fn idle(&self) -> Result<()> {
+        self.stream.peek(&mut [0]).await.map(|_| ())
     }
 
     /// Receives and acknowledges the next message.

@@ -4,10 +4,19 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 
+use rustix::process::{Resource, getrlimit, setrlimit};
+
 use crate::mqtt::Client;
 
 /// The last message that [`fetch`] waits for.
 const MARKER: &str = "end";
+
+/// Raises the limit of open files to its maximum, for this process and the brokers that it starts afterwards.
+pub fn raise_file_limit() -> io::Result<()> {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    Ok(setrlimit(Resource::Nofile, limit)?)
+}
 
 /// Connects a client, and subscribes it.
 pub async fn subscribe(broker: Ipv4Addr, client: &str) -> io::Result<Client> {
