@@ -47,7 +47,7 @@ async fn r34_deployment_loses_only_idle_pods_and_they_are_marked_first() {
         env.all_requests_since(at_rest)
             .await
             .iter()
-            .all(|it| it.resource == "leases")
+            .all(|it| it.resource == "leases" || it.verb == "watch")
     );
     assert!(
         operator

@@ -46,6 +46,7 @@ mod shared;
 mod side_by_side;
 mod source_load;
 mod sources;
+mod stalls;
 mod steady_state;
 mod targets;
 mod test_env;

@@ -151,7 +151,7 @@ async fn namespaced_role_is_enough_for_one_namespace() {
 
 /// Returns the URI and status code of each request that was about KEDA or was denied.
 async fn keda_and_denied_requests(env: &TestEnv, mark: Mark) -> Vec<(String, u16)> {
-    let requests = env.requests_since(mark).await;
+    let requests = env.all_requests_since(mark).await;
     let relevant = requests
         .into_iter()
         .filter(|request| request.uri.contains("keda.sh") || request.code == 403);

@@ -1,4 +1,4 @@
-//! In a steady state, the operator sends no API requests except for the Lease (R24), according to the audit log.
+//! In a steady state, the operator sends no API requests except for the Lease and its watches (R24).
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -97,7 +97,7 @@ async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
 async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscalers() {
     let env = TestEnv::new("many").await;
     env.set_load(100.0).await;
-    let mark = env.mark();
+    let (mark, began) = (env.mark(), Instant::now());
     let operator = env.operator_with("operator", &LONG_LEASE).await;
 
     let mut steady = Vec::new();
@@ -119,14 +119,15 @@ async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscale
     assert_eq!(steady, [Vec::new(), Vec::new()]);
 
     // There is one watch per kind, however many objects exist. The API server may end a watch early, for example if its
-    // cache is behind the list, so allow two restarts.
+    // cache is behind the list, so allow two restarts beside the regular one every 40 s (R43).
     let mut watches = BTreeMap::new();
-    let requests = env.requests_since(mark).await;
+    let requests = env.all_requests_since(mark).await;
+    let allowed = 3 + began.elapsed().as_secs() / 40;
     for request in requests.into_iter().filter(|request| request.verb == "watch") {
         *watches.entry(request.resource).or_insert(0) += 1;
     }
     assert!(watches.contains_key("deployments"), "{watches:?}");
-    assert!(watches.values().all(|count| *count <= 3), "{watches:?}");
+    assert!(watches.values().all(|count| *count <= allowed), "{watches:?}");
 }
 
 #[tokio::test]

@@ -16,13 +16,13 @@ impl TestEnv {
         self.audit_log().mark().unwrap()
     }
 
-    /// Returns the operators' requests since `mark`, except Lease requests and patches of MembershipProfiles. Profiles
-    /// are cluster-scoped, so each test's operator also patches the profiles of other tests.
+    /// Returns the operators' requests since `mark`, except watches, Lease requests and patches of MembershipProfiles.
+    /// Profiles are cluster-scoped, so each test's operator also patches the profiles of other tests.
     pub(crate) async fn requests_since(&self, mark: Mark) -> Vec<Request> {
         let requests = self.all_requests_since(mark).await;
         requests
             .into_iter()
-            .filter(|request| request.resource != "leases" && !is_profile_patch(request))
+            .filter(|request| request.verb != "watch" && request.resource != "leases" && !is_profile_patch(request))
             .collect()
     }
 

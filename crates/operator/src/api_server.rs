@@ -13,6 +13,7 @@ pub(crate) mod resources;
 #[cfg(test)]
 pub(crate) mod scripted;
 pub(crate) mod snapshot;
+pub(crate) mod stalls;
 pub(crate) mod watcher;
 
 use kube::api::PatchParams;

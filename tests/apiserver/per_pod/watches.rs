@@ -146,10 +146,7 @@ async fn r24_autoscalers_in_one_namespace_share_one_pod_watch() {
     operator.wait_evaluations(2 * MANY).await;
     let settled = env.mark();
     operator.wait_evaluations(3 * MANY).await;
-    let steady = env.requests_since(settled).await;
-    // Ignore watches, because the API server may end one early, for example if its cache is behind the list.
-    let others: Vec<_> = steady.into_iter().filter(|request| request.verb != "watch").collect();
-    assert_eq!(others, []);
+    assert_eq!(env.requests_since(settled).await, []);
     wait_open_watches(&env, mark, 1).await;
     let verbs = pod_verbs(&env, mark).await;
     let times = |verb: &str| verbs.iter().filter(|seen| *seen == verb).count();

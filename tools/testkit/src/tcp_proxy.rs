@@ -3,6 +3,7 @@
 //! It does not inspect the bytes, so TLS stays end to end.
 
 use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -16,21 +17,55 @@ use crate::listener::Listener;
 pub struct TcpProxy {
     listener: Listener,
     flowing: watch::Sender<bool>,
+    stalls: Arc<Mutex<Stalls>>,
+}
+
+/// The connections that stall. They are numbered from 1, in the order of their arrival.
+#[derive(Debug, Default)]
+struct Stalls {
+    accepted: usize,
+    /// The number of the last connection that [`TcpProxy::stall`] has affected.
+    up_to: usize,
+    after_bytes: Option<usize>,
+}
+
+impl Stalls {
+    fn accept(&mut self) -> usize {
+        self.accepted += 1;
+        self.accepted
+    }
+
+    fn stops(&mut self, connection: usize, bytes: usize) -> bool {
+        connection <= self.up_to || self.after_bytes.take_if(|limit| bytes > *limit).is_some()
+    }
+}
+
+fn lock(stalls: &Mutex<Stalls>) -> MutexGuard<'_, Stalls> {
+    stalls.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl TcpProxy {
     /// Starts forwarding connections to `upstream`.
     pub fn start(upstream: SocketAddr) -> Self {
         let (flowing, flows) = watch::channel(true);
+        let stalls = Arc::<Mutex<Stalls>>::default();
+        let shared = stalls.clone();
         let listener = Listener::start(move |client| {
+            let stalls = shared.clone();
+            let connection = lock(&stalls).accept();
+            let stops = move |bytes| lock(&stalls).stops(connection, bytes);
             let flows = flows.clone();
             Box::pin(async move {
                 if let Ok(server) = TcpStream::connect(upstream).await {
-                    pass_on(client, server, flows).await;
+                    pass_on(client, server, flows, stops).await;
                 }
             })
         });
-        Self { listener, flowing }
+        Self {
+            listener,
+            flowing,
+            stalls,
+        }
     }
 
     /// Returns the address to connect to instead of the upstream.
@@ -54,6 +89,17 @@ impl TcpProxy {
         self.flowing.send_replace(false);
     }
 
+    /// Makes the current connections stay open but pass no more data. New connections work.
+    pub fn stall(&self) {
+        let mut stalls = lock(&self.stalls);
+        stalls.up_to = stalls.accepted;
+    }
+
+    /// Stalls the first connection that carries more than `bytes` in one direction, in the middle of that transfer.
+    pub fn stall_one_after(&self, bytes: usize) {
+        lock(&self.stalls).after_bytes = Some(bytes);
+    }
+
     /// Undoes [`TcpProxy::cut`] and [`TcpProxy::black_hole`].
     pub fn restore(&self) {
         self.flowing.send_replace(true);
@@ -61,20 +107,30 @@ impl TcpProxy {
     }
 }
 
-async fn pass_on(client: TcpStream, server: TcpStream, flows: watch::Receiver<bool>) {
+async fn pass_on(client: TcpStream, server: TcpStream, flows: watch::Receiver<bool>, stops: impl Fn(usize) -> bool) {
     let _ = server.set_nodelay(true);
     let (client_reads, client_writes) = client.into_split();
     let (server_reads, server_writes) = server.into_split();
     // Half-closed connections are legal: each direction ends by itself.
     tokio::join!(
-        pump(client_reads, server_writes, flows.clone()),
-        pump(server_reads, client_writes, flows)
+        pump(client_reads, server_writes, flows.clone(), &stops),
+        pump(server_reads, client_writes, flows, &stops)
     );
 }
 
-async fn pump(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut flows: watch::Receiver<bool>) {
+async fn pump(
+    mut from: OwnedReadHalf,
+    mut to: OwnedWriteHalf,
+    mut flows: watch::Receiver<bool>,
+    stops: impl Fn(usize) -> bool,
+) {
+    let mut bytes = 0;
     let mut buffer = vec![0; 16 * 1024];
     while let Ok(count @ 1..) = from.read(&mut buffer).await {
+        bytes += count;
+        if stops(bytes) {
+            std::future::pending::<()>().await;
+        }
         // `wait_for` fails when the proxy is dropped, which also ends this connection.
         let flowing = flows.wait_for(|flowing| *flowing).await.is_ok();
         if !flowing || to.write_all(&buffer[..count]).await.is_err() {

@@ -37,6 +37,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// would otherwise wait forever. All other calls have shorter timeouts.
 pub(crate) const RESPONSE_HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The time after which an unused connection is closed. Connections often stall together, and a watch that resumes on a
+/// stalled one loses another [`RESPONSE_HEADER_TIMEOUT`]. So the sum of the two must stay below a minute (R43).
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// The idle time before TCP keep-alive probes start. With 3 probes 5 s apart, a dead connection is closed after 30 s.
 const KEEP_ALIVE_AFTER: Duration = Duration::from_secs(15);
 const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(5);
@@ -83,6 +87,7 @@ pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: 
     let connector = config.rustls_https_connector_with_connector(tcp()).map_err(build)?;
     let client = hyper_util::client::legacy::Builder::new(TokioExecutor::new())
         .pool_timer(TokioTimer::new())
+        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
         .build::<_, Body>(connector);
     let service = ServiceBuilder::new()
         .layer(ObserveLayer::new(clock.clone(), metrics.clone(), queue.clone()))

@@ -13,15 +13,14 @@ use std::time::Duration;
 use autoscaler_core::Backoff;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use kube::client::Body;
+use kube::Api;
 use kube::core::{ApiResource, DynamicObject};
-use kube::{Api, Client};
 use kube_runtime::watcher::{self, Config, Event, watcher};
 use tokio::sync::watch;
 use tokio::time::Instant;
-use tower::service_fn;
 
 use super::resources::dynamic;
+use super::stalls::{WATCH_SECONDS, watch_client};
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(800), Duration::from_secs(30));
 /// The time without a failure after which the back-off is reset. A healthy watch may deliver no events at all.
@@ -31,7 +30,7 @@ const BACKOFF_RESET_AFTER: Duration = Duration::from_mins(2);
 const STEADY: Duration = Duration::from_secs(2);
 /// The page size of list requests. It limits memory use, because each untyped object takes tens of kilobytes.
 const PAGE_SIZE: u32 = 100;
-/// The number of consecutive failed watch starts, with any error, after which the watcher lists again.
+/// The number of consecutive failed watch starts, with any error but 429, after which the watcher lists again.
 const FAILED_STARTS_BEFORE_RELIST: u32 = 5;
 
 /// A watcher of one resource kind that retries with back-off and lists again when necessary.
@@ -50,14 +49,15 @@ pub(crate) struct ResilientWatcher {
 }
 
 impl ResilientWatcher {
-    /// Creates a watcher of `api`, which serves `resource`.
+    /// Creates a watcher of `api`, which serves `resource`. The default timeout of its watches is [`WATCH_SECONDS`].
     pub(crate) fn new(resource: &ApiResource, api: Api<DynamicObject>, config: Config) -> Self {
         let opened = watch::Sender::new(None);
         let namespace = api.namespace().map(str::to_owned);
-        let client = observed(api.into_client(), opened.clone());
+        let seconds = config.timeout.unwrap_or(WATCH_SECONDS);
+        let client = watch_client(api.into_client(), seconds, opened.clone());
         let api = dynamic(&client, resource, namespace.as_deref());
         let now = Instant::now();
-        let config = config.page_size(PAGE_SIZE);
+        let config = config.page_size(PAGE_SIZE).timeout(seconds);
         Self {
             stream: watcher(api.clone(), config.clone()).boxed(),
             api,
@@ -121,6 +121,10 @@ impl ResilientWatcher {
         self.opened.send_replace(None);
         self.resume_at = now + backoff(self.failures, self.api.resource_url());
         if let watcher::Error::WatchStartFailed(cause) = error {
+            // A list would only add to the load of an API server that throttles requests.
+            if matches!(cause, kube::Error::Api(status) if status.code == 429) {
+                return;
+            }
             self.failed_starts += 1;
             let is_gone = matches!(cause, kube::Error::Api(status) if status.code == 410);
             if is_gone || self.failed_starts.is_multiple_of(FAILED_STARTS_BEFORE_RELIST) {
@@ -132,23 +136,6 @@ impl ResilientWatcher {
     fn restart(&mut self) {
         self.stream = watcher(self.api.clone(), self.config.clone()).boxed();
     }
-}
-
-/// Returns a client that records in `opened` when the API server accepts a watch.
-fn observed(client: Client, opened: watch::Sender<Option<Instant>>) -> Client {
-    let namespace = client.default_namespace().to_owned();
-    let send = move |request: http::Request<Body>| {
-        let (client, opened) = (client.clone(), opened.clone());
-        async move {
-            let mut parameters = request.uri().query().unwrap_or_default().split('&');
-            let is_watch = parameters.any(|parameter| parameter == "watch=true");
-            opened.send_replace(None);
-            let response = client.send(request).await?;
-            opened.send_replace((is_watch && response.status().is_success()).then(Instant::now));
-            Ok::<_, kube::Error>(response)
-        }
-    };
-    Client::new(service_fn(send), namespace)
 }
 
 /// Waits until one watch has been open for [`STEADY`].
@@ -195,8 +182,7 @@ mod tests {
 
     /// Runs a watcher against the server for the given time.
     async fn follow(server: &ScriptedServer, time: Duration) {
-        let api = resources::autoscalers(&server.client(), None);
-        let mut watched = ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default());
+        let mut watched = watcher_of(&server.client());
         let followed = async {
             loop {
                 let _ = watched.next().await;
@@ -229,6 +215,15 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn r43_throttled_watch_is_retried_without_a_list() {
+        let server = server();
+        server.set_watch(PATH, Watch::Refused(429));
+        follow(&server, Duration::from_mins(5)).await;
+        assert_eq!(lists(&server), 1);
+        assert!(server.request_count(&format!("watch {PATH}")) >= 10);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn failing_list_is_retried_with_growing_backoff() {
         for status in [403, 429, 500] {
             let server = server();
@@ -237,6 +232,54 @@ mod tests {
             let lists = lists(&server);
             assert!((10..=18).contains(&lists), "{status}: {lists} lists in five minutes");
         }
+    }
+
+    fn watcher_of(client: &kube::Client) -> ResilientWatcher {
+        let api = resources::autoscalers(client, None);
+        ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default())
+    }
+
+    /// Returns a watcher of a list with ten pages. The body of each page arrives `delay` after its headers.
+    fn with_slow_pages(delay: Duration) -> ResilientWatcher {
+        let mut pages = 0;
+        let serve = tower::service_fn(move |_| {
+            pages += 1;
+            let next = if pages < 10 { "more" } else { "" };
+            let page = json!({"metadata": {"resourceVersion": "7", "continue": next}, "items": []});
+            let body = futures::stream::once(async move {
+                tokio::time::sleep(delay).await;
+                std::io::Result::Ok(page.to_string())
+            });
+            std::future::ready(http::Response::builder().body(axum::body::Body::from_stream(body)))
+        });
+        watcher_of(&kube::Client::new(serve, "default"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r43_list_with_a_stalled_page_starts_again_within_a_minute() {
+        let (mut watched, began) = (with_slow_pages(Duration::from_hours(1)), Instant::now());
+        assert!(matches!(watched.next().await, Ok(Some(Event::Init))));
+        assert!(matches!(
+            watched.next().await,
+            Err(watcher::Error::InitialListFailed(_))
+        ));
+        assert!(matches!(watched.next().await, Ok(Some(Event::Init))));
+        assert!(began.elapsed() < Duration::from_mins(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r43_list_of_slow_pages_may_take_minutes() {
+        let (mut watched, began) = (with_slow_pages(Duration::from_secs(40)), Instant::now());
+        assert!(matches!(watched.next().await, Ok(Some(Event::Init))));
+        assert!(matches!(watched.next().await, Ok(Some(Event::InitDone))));
+        assert_eq!(began.elapsed().as_secs(), 400);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r43_silent_watch_resumes_within_a_minute_without_a_list() {
+        let server = server();
+        follow(&server, Duration::from_mins(1)).await;
+        assert_eq!((lists(&server), server.request_count(&format!("watch {PATH}"))), (1, 2));
     }
 
     #[tokio::test(start_paused = true)]

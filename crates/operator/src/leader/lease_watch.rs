@@ -7,14 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::StreamExt;
 use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Api;
-use kube_runtime::watcher::{self, watch_object};
+use kube_runtime::watcher::{self, Config, Event, watcher};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::backoff;
+use crate::api_server::stalls::{WATCH_SECONDS, watch_client};
 use crate::health::{Check, Checks};
 
 /// A watch of the Lease, with a readiness check that fails while the watch is down.
@@ -56,9 +58,7 @@ impl LeaseWatch {
     pub(super) async fn next(&mut self) -> Option<Lease> {
         loop {
             tokio::time::sleep_until(self.resume_at).await;
-            let stream = self
-                .stream
-                .get_or_insert_with(|| watch_object(self.api.clone(), &self.name).boxed());
+            let stream = self.stream.get_or_insert_with(|| states(&self.api, &self.name));
             match stream.next().await {
                 Some(Ok(lease)) => {
                     self.is_up.store(true, Ordering::Relaxed);
@@ -81,4 +81,29 @@ impl LeaseWatch {
     pub(super) fn restart(&mut self) {
         self.stream = None;
     }
+}
+
+/// Watches the Lease like kube's `watch_object`, whose timeout cannot be set (R43).
+fn states(api: &Api<Lease>, name: &str) -> BoxStream<'static, watcher::Result<Option<Lease>>> {
+    let client = watch_client(api.clone().into_client(), WATCH_SECONDS, watch::Sender::new(None));
+    let api = Api::<Lease>::namespaced(client, api.namespace().unwrap_or_default());
+    let config = Config::default().fields(&format!("metadata.name={name}"));
+    let mut exists = false;
+    let state = move |event| {
+        std::future::ready(Ok(match event {
+            Event::Init => {
+                exists = false;
+                None
+            }
+            Event::InitApply(lease) | Event::Apply(lease) => {
+                exists = true;
+                Some(Some(lease))
+            }
+            Event::InitDone if exists => None,
+            Event::InitDone | Event::Delete(_) => Some(None),
+        }))
+    };
+    watcher(api, config.timeout(WATCH_SECONDS))
+        .try_filter_map(state)
+        .boxed()
 }

@@ -64,7 +64,7 @@ async fn standby_watches_the_lease_and_does_not_poll_it() {
     timeout(Duration::from_secs(1_000), both).await.unwrap_err();
     let requests = server.take_requests();
     let count = |kind: &str| requests.iter().filter(|request| *request == kind).count();
-    // Each of the two replicas lists once, and starts a new watch every 290 s.
+    // Each of the two replicas lists once. Its watch never stalls, and this server does not end it.
     assert_eq!((count("LIST"), count("GET")), (2, 0));
     assert!(count("WATCH") <= 8, "{requests:?}");
 }

@@ -23,6 +23,9 @@ use crate::api_server::resources::dynamic;
 /// them behind.
 const NOT_ENDED: &str = "status.phase!=Succeeded,status.phase!=Failed";
 
+/// The timeout of a watch. It is longer than for other kinds, because there can be thousands of namespaces (R43).
+const WATCH_SECONDS: u32 = 290;
+
 /// Parsed selectors, keyed by their text.
 pub(super) type Selectors = HashMap<String, Selector>;
 
@@ -43,7 +46,7 @@ impl PodWatch {
         let filter = selectors.clone();
         let pods = Arc::new(Cache::new(move |pod| project(pod, &filter)));
         let api = dynamic(client, &resource(), Some(namespace));
-        let config = watcher::Config::default().fields(NOT_ENDED);
+        let config = watcher::Config::default().fields(NOT_ENDED).timeout(WATCH_SECONDS);
         let (watched, ended) = (pods.clone(), end.clone());
         tokio::spawn(async move {
             ended

@@ -125,7 +125,7 @@ async fn brief_403_from_a_starting_api_server_is_not_reported_as_a_missing_permi
 
 #[tokio::test(start_paused = true)]
 async fn target_is_read_from_the_cache_if_its_watch_reconnects_after_each_disconnect() {
-    let server = server(Watch::Cut(Duration::from_secs(45)));
+    let server = server(Watch::Cut(Duration::from_secs(35)));
     let targets = targets(&server);
     for _ in 0..10 {
         assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
