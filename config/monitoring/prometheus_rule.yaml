@@ -144,7 +144,11 @@ spec:
         summary: More than a fifth of the requests to the API server for {{ $labels.resource }} fail.
         runbook_url: docs/guide/operate.md#metricautoscalerapiserverfailing
     - alert: MetricAutoscalerForbidden
-      expr: sum by (verb, resource) (increase(metric_autoscaler_api_requests_total{code="403"}[15m])) > 0
+      # A terminating namespace rejects new events with 403. The range is shorter than `for`, so that a brief series of
+      # denials does not fire, but longer than the five minutes between retries.
+      expr: >-
+        sum by (verb, resource) (increase(metric_autoscaler_api_requests_total{code="403"}[10m])
+        unless metric_autoscaler_api_requests_total{verb="create", resource="events"}) > 0
       for: 15m
       labels: {severity: warning}
       annotations:

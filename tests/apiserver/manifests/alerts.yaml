@@ -323,6 +323,31 @@ tests:
       exp_annotations:
         summary: The operator may not list widgets, because an RBAC permission is missing or an admission policy denies it.
         runbook_url: docs/guide/operate.md#metricautoscalerforbidden
+- name: namespaces with autoscalers keep being deleted
+  interval: 1m
+  input_series:
+  - {series: 'metric_autoscaler_api_requests_total{verb="create",resource="events",code="403"}', values: '0+1x40'}
+  alert_rule_test:
+  - {alertname: MetricAutoscalerForbidden, eval_time: 30m}
+- name: an autoscaler of a forbidden kind is deleted after three minutes
+  interval: 1m
+  input_series:
+  - {series: 'metric_autoscaler_api_requests_total{verb="list",resource="widgets",code="403"}', values: '1 6 8 10x40'}
+  alert_rule_test:
+  - {alertname: MetricAutoscalerForbidden, eval_time: 16m}
+- name: a list of events is denied every five minutes
+  interval: 1m
+  input_series:
+  - series: metric_autoscaler_api_requests_total{verb="list",resource="events",code="403"}
+    values: '1x4 2x4 3x4 4x4 5x4 6x4'
+  alert_rule_test:
+  - alertname: MetricAutoscalerForbidden
+    eval_time: 24m
+    exp_alerts:
+    - exp_labels: {severity: warning, verb: list, resource: events}
+      exp_annotations:
+        summary: The operator may not list events, because an RBAC permission is missing or an admission policy denies it.
+        runbook_url: docs/guide/operate.md#metricautoscalerforbidden
 - name: a member does not respond
   interval: 1m
   input_series:

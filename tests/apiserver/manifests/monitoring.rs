@@ -193,7 +193,7 @@ async fn operator_exports_every_label_value_that_alerts_and_panels_query() {
             for value in values {
                 let known = match label {
                     // These values come from users or from the API server.
-                    "namespace" | "name" | "code" => continue,
+                    "namespace" | "name" | "code" | "verb" | "resource" => continue,
                     "outcome" => outcomes[metric].iter().any(|outcome| outcome == value),
                     "direction" => ["up", "down", "none"].contains(&value),
                     "kind" => [RequestKind::Query, RequestKind::Probe, RequestKind::Proof]
