@@ -499,12 +499,14 @@ spec:
                 type: string
               scaleTargetRef:
                 description: |-
-                  The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. This field cannot be changed: create a new MetricAutoscaler instead.
+                  The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. Only the version in apiVersion can be changed. For another group, kind or name, create a new MetricAutoscaler.
 
                   Example: `{apiVersion: apps/v1, kind: StatefulSet, name: vernemq}`
                 properties:
                   apiVersion:
-                    description: API group and version of the target, such as apps/v1.
+                    description: >-
+                      API group and version of the target, such as apps/v1. If the API server does
+                      not serve this version, the operator uses another version of the group.
                     maxLength: 317
                     type: string
                     x-kubernetes-validations:
@@ -540,8 +542,11 @@ spec:
                 - fieldPath: .apiVersion
                   message: "a MetricAutoscaler cannot scale an object of metricautoscaler.dev: name the workload itself"
                   rule: "!self.apiVersion.startsWith('metricautoscaler.dev/')"
-                - message: "scaleTargetRef is immutable: create a new MetricAutoscaler instead"
-                  rule: self == oldSelf
+                - message: "scaleTargetRef is immutable, except for the version in apiVersion: create a new MetricAutoscaler instead"
+                  rule: >-
+                    self.kind == oldSelf.kind && self.name == oldSelf.name &&
+                    self.apiVersion.substring(0, self.apiVersion.indexOf('/') + 1) == oldSelf.apiVersion.substring(0,
+                    oldSelf.apiVersion.indexOf('/') + 1)
               timeZone:
                 description: Only in v1beta1.
                 type: string
@@ -2174,12 +2179,14 @@ spec:
                 type: string
               scaleTargetRef:
                 description: |-
-                  The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. This field cannot be changed: create a new MetricAutoscaler instead.
+                  The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. Only the version in apiVersion can be changed. For another group, kind or name, create a new MetricAutoscaler.
 
                   Example: `{apiVersion: apps/v1, kind: StatefulSet, name: vernemq}`
                 properties:
                   apiVersion:
-                    description: API group and version of the target, such as apps/v1.
+                    description: >-
+                      API group and version of the target, such as apps/v1. If the API server does
+                      not serve this version, the operator uses another version of the group.
                     maxLength: 317
                     type: string
                     x-kubernetes-validations:
@@ -2215,8 +2222,11 @@ spec:
                 - fieldPath: .apiVersion
                   message: "a MetricAutoscaler cannot scale an object of metricautoscaler.dev: name the workload itself"
                   rule: "!self.apiVersion.startsWith('metricautoscaler.dev/')"
-                - message: "scaleTargetRef is immutable: create a new MetricAutoscaler instead"
-                  rule: self == oldSelf
+                - message: "scaleTargetRef is immutable, except for the version in apiVersion: create a new MetricAutoscaler instead"
+                  rule: >-
+                    self.kind == oldSelf.kind && self.name == oldSelf.name &&
+                    self.apiVersion.substring(0, self.apiVersion.indexOf('/') + 1) == oldSelf.apiVersion.substring(0,
+                    oldSelf.apiVersion.indexOf('/') + 1)
               timeZone:
                 description: >-
                   The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast

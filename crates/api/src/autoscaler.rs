@@ -117,11 +117,12 @@ use crate::{Behavior, Metric, MetricAutoscalerStatus};
 )]
 pub struct MetricAutoscalerSpec {
     /// The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a
-    /// Deployment, a StatefulSet or a custom resource. This field cannot be changed: create a new MetricAutoscaler
-    /// instead.
+    /// Deployment, a StatefulSet or a custom resource. Only the version in apiVersion can be changed. For another
+    /// group, kind or name, create a new MetricAutoscaler.
     ///
     /// Example: `{apiVersion: apps/v1, kind: StatefulSet, name: vernemq}`
-    #[x_kube(validation = Rule::new("self == oldSelf").message("scaleTargetRef is immutable: create a new MetricAutoscaler instead"))]
+    #[x_kube(validation = Rule::new("self.kind == oldSelf.kind && self.name == oldSelf.name && self.apiVersion.substring(0, self.apiVersion.indexOf('/') + 1) == oldSelf.apiVersion.substring(0, oldSelf.apiVersion.indexOf('/') + 1)")
+        .message("scaleTargetRef is immutable, except for the version in apiVersion: create a new MetricAutoscaler instead"))]
     pub scale_target_ref: ScaleTargetRef,
 
     /// The minimum number of replicas: at least 1, default 1. If a user scales the target to 0, the autoscaler pauses
@@ -216,7 +217,8 @@ pub struct Membership {
         .field_path(".apiVersion"),
 )]
 pub struct ScaleTargetRef {
-    /// API group and version of the target, such as apps/v1.
+    /// API group and version of the target, such as apps/v1. If the API server does not serve this version, the
+    /// operator uses another version of the group.
     #[schemars(length(max = MAX_API_VERSION))]
     #[x_kube(validation = Rule::new("self.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("apiVersion must be an API group and a version, such as apps/v1"))]

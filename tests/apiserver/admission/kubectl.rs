@@ -118,6 +118,31 @@ async fn scale_target_ref_is_immutable() {
 }
 
 #[tokio::test]
+async fn r44_only_the_version_of_the_target_can_be_changed() {
+    const KIND: &str = "ReplicationController";
+    for (from, to, kind, is_allowed) in [
+        ("example.com/v1beta1", "example.com/v1", KIND, true),
+        ("v1beta3", "v1", KIND, true),
+        ("example.com/v1", "example.com/v1", "Other", false),
+        ("example.com/v1", "example.com.au/v1", KIND, false),
+        ("example.com/v1", "v1", KIND, false),
+        ("v1", "v1/v1", KIND, false),
+    ] {
+        let target = json!({"apiVersion": from, "kind": KIND, "name": "web"});
+        let (_, mut object) = applied("version", |object| object["spec"]["scaleTargetRef"] = target).await;
+        object["spec"]["scaleTargetRef"] = json!({"apiVersion": to, "kind": kind, "name": "web"});
+        let manifest = object.to_string();
+        let output = plane()
+            .await
+            .kubectl_with_input(&["apply", "-f", "-"], &manifest)
+            .await
+            .unwrap();
+        assert_eq!(output.success, is_allowed, "{from} to {to}: {}", output.stderr);
+        assert_eq!(output.stderr.contains("immutable"), !is_allowed, "{}", output.stderr);
+    }
+}
+
+#[tokio::test]
 async fn max_replicas_mode_and_target_value_can_be_changed() {
     let (_, mut object) = applied("mutable", |_| {}).await;
     object["spec"]["maxReplicas"] = json!(20);

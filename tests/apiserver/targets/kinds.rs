@@ -1,6 +1,8 @@
 //! Any namespaced kind with a scale subresource can be a target. Other kinds are reported with the cause.
 
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::audit::Request;
+use autoscaler_testkit::rights::Right;
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use kube::api::{ListParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -98,6 +100,106 @@ async fn removed_scale_subresource_is_not_reported_as_a_missing_target() {
         .wait_summary("luna", "AbleToScale", "False", "TargetHasNoScale")
         .await;
     assert_mentions(&summary, &["Moon", "example.net/v1", "subresource"]);
+}
+
+/// Defines a kind that the operator may scale, and creates an object of it with the name `one`.
+async fn create_custom_target(env: &TestEnv, kind: &str) {
+    define(env, kind, "Namespaced", with_scale()).await;
+    let (namespace, plural) = (&env.namespace, format!("{}s", kind.to_lowercase()));
+    for command in [
+        format!("create role custom --verb=get,list,watch,patch --resource={plural},{plural}/scale"),
+        format!("create rolebinding custom --role=custom --serviceaccount={namespace}:metric-autoscaler"),
+    ] {
+        env.typed(&command, "").await.unwrap();
+    }
+    env.wait_for_rights(&[Right::new("example.net", &plural, "list")]).await;
+    let metadata = json!({"name": "one", "namespace": namespace});
+    let object = json!({"apiVersion": "example.net/v1", "kind": kind, "metadata": metadata, "spec": {"replicas": 1}});
+    env.create(&object.to_string()).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r44_watch_of_a_kind_ends_when_its_last_autoscaler_is_paused_or_deleted() {
+    let env = TestEnv::new("unused-kind").await;
+    create_custom_target(&env, "Star").await;
+    env.set_load(300.0).await;
+    let operator = env.operator_with("operator", &["--lease-duration", "600"]).await;
+    let has_ended = || async {
+        let count = |requests: Vec<Request>| {
+            requests
+                .iter()
+                .filter(|it| it.verb == "watch" && it.resource == "stars")
+                .count()
+        };
+        // Read the ends first, so that a watch that resumes counts as open.
+        let ended = count(env.watches_ended_since(env.began));
+        ended > 0 && ended == count(env.all_requests_since(env.began).await)
+    };
+    env.autoscale("first", "Star", "one", "").await;
+    env.wait_wanted("Star", "one", 3).await;
+    env.typed("delete mas first", "").await.unwrap();
+    eventually_slowly("the watch ends after the deletion", DEADLINE, has_ended).await;
+
+    env.set_load(500.0).await;
+    env.autoscale("second", "Star", "one", "").await;
+    env.wait_wanted("Star", "one", 5).await;
+    operator.wait_evaluations(2).await;
+    assert!(!has_ended().await);
+    env.edit("second", json!({"spec": {"mode": "Paused"}})).await;
+    eventually_slowly("the watch ends after the pause", DEADLINE, has_ended).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r44_scaling_continues_when_the_api_version_of_the_target_is_retired() {
+    let env = TestEnv::new("retired").await;
+    create_custom_target(&env, "Comet").await;
+    let follows = async |replicas: i32| {
+        env.set_load(100.0 * f64::from(replicas)).await;
+        env.wait_status("one", "the replicas follow the load", |status| {
+            (status.last_replicas == Some(replicas)).then_some(())
+        })
+        .await;
+    };
+    let operator = env.operator().await;
+    env.autoscale("one", "Comet", "one", "").await;
+    follows(2).await;
+
+    // The preferred version becomes v3, which has no scale subresource.
+    let upgrade = json!([
+        {"op": "copy", "from": "/spec/versions/0", "path": "/spec/versions/1"},
+        {"op": "replace", "path": "/spec/versions/1/name", "value": "v2"},
+        {"op": "replace", "path": "/spec/versions/0/storage", "value": false},
+        {"op": "copy", "from": "/spec/versions/0", "path": "/spec/versions/2"},
+        {"op": "replace", "path": "/spec/versions/2/name", "value": "v3"},
+        {"op": "remove", "path": "/spec/versions/2/subresources"},
+        {"op": "replace", "path": "/spec/versions/0/served", "value": false},
+    ]);
+    env.typed(&format!("patch crd comets.example.net --type=json -p {upgrade}"), "")
+        .await
+        .unwrap();
+    eventually("v1 is retired", DEADLINE, || async {
+        env.api("Comet").get("one").await.is_err()
+    })
+    .await;
+    follows(3).await;
+
+    operator.process.terminate(DEADLINE).await.unwrap();
+    let _operator = env.operator().await;
+    follows(4).await;
+
+    env.edit(
+        "one",
+        json!({"spec": {"scaleTargetRef": {"apiVersion": "example.net/v2"}}}),
+    )
+    .await;
+    follows(5).await;
+    let replicas = env
+        .typed("get comets.v2.example.net one -o jsonpath={.spec.replicas}", "")
+        .await;
+    assert_eq!(replicas.unwrap(), "5");
+    assert_mentions(&env.status("one").await.decisions.join(" "), &["1 -> 2", "4 -> 5"]);
 }
 
 #[rstest]

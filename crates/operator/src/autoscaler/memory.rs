@@ -13,6 +13,7 @@ use super::latency::LatencyState;
 use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
+use crate::workload::scale_target::KindHandle;
 use crate::workload::shortage::Shortage;
 
 /// The history of decisions, and the facts about the target that one evaluation passes to the next.
@@ -24,6 +25,8 @@ pub(crate) struct Memory {
     pub stores_readiness: bool,
     /// The UID of the target that the history belongs to.
     pub target_uid: Option<String>,
+    /// The handle that keeps the target's kind watched. `None` while the autoscaler is paused or invalid.
+    pub target_kind: Option<KindHandle>,
     /// The sources that the history is based on. Holding them keeps a tenant's client and its caches alive between
     /// evaluations.
     pub sources: ResolvedSources,
@@ -77,6 +80,7 @@ impl Memory {
             stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
             sources: ResolvedSources::remembered(status.sources.clone()),
+            target_kind: None,
             unconfirmed: None,
             confirmed: None,
             contender: None,

@@ -198,8 +198,13 @@ impl Obstacle {
 }
 
 async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Obstacle> {
-    let (mut spec, mode, reference) = active_spec(input)?;
+    let active = active_spec(input);
+    if active.is_err() {
+        memory.target_kind = None;
+    }
+    let (mut spec, mode, reference) = active?;
     let context = input.context;
+    memory.target_kind = Some(context.targets.subscribe(&reference));
     let namespace = input.snapshot.namespace.clone();
     let now = input.now;
     memory.denied_read.check(&(), &context.targets.retries)?;

@@ -12,7 +12,7 @@ mod writers;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, Weak};
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
@@ -21,6 +21,7 @@ use kube::Client;
 use kube::core::GroupVersionKind;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::denial::Retries;
 use crate::api_server::budget::Budget;
@@ -40,8 +41,7 @@ const DISCOVERY_RETRY: Duration = Duration::from_secs(5);
 /// The initial retry delay for a kind that is unknown or cannot be scaled. It doubles with each attempt.
 const UNUSABLE_KIND_RETRY: Duration = Duration::from_secs(30);
 
-/// The maximum retry delay for a kind that is unknown or cannot be scaled. If no autoscaler retries the kind for this
-/// long, the operator forgets it.
+/// The maximum retry delay for a kind that is unknown or cannot be scaled.
 const MAX_RETRY: Duration = Duration::from_mins(10);
 
 /// The maximum number of concurrent discovery requests. They bypass the shared request queue, so that a hanging
@@ -68,42 +68,53 @@ pub(crate) struct Targets {
     pub retries: Retries,
     namespace: Option<String>,
     stop: CancellationToken,
-    kinds: Mutex<BTreeMap<(String, String), KindState>>,
+    kinds: std::sync::Mutex<BTreeMap<(String, String), Weak<KindState>>>,
 }
 
 /// The discovery state of one kind. It is `None` until the first discovery has finished.
-type KindState = Arc<Mutex<Option<Entry>>>;
+type KindState = Mutex<Option<Entry>>;
+
+/// A handle to a kind of target. The kind's watch ends when its last handle is dropped (R44).
+#[derive(Debug)]
+pub(crate) struct KindHandle(Arc<KindState>);
 
 #[derive(Debug)]
 enum Entry {
-    Watched(Arc<Kind>),
+    /// The kind and its watch task, which finishes when the API version is no longer served.
+    Watched(Arc<Kind>, AbortOnDropHandle<()>),
     Unusable {
         error: KindError,
         backoff: Duration,
         until: BootTime,
+        was_served: bool,
     },
 }
 
 impl Entry {
     /// Returns the entry for a failed discovery, with twice the previous entry's back-off.
     fn unusable(before: Option<&Self>, error: KindError, now: BootTime) -> Self {
-        // Retry sooner after a failed request, because an outage is temporary, whereas an unknown kind may never be
-        // installed.
-        let limits = match error {
-            KindError::Undiscovered { .. } => Backoff::new(DISCOVERY_RETRY, UNUSABLE_KIND_RETRY),
-            _ => Backoff::new(UNUSABLE_KIND_RETRY, MAX_RETRY),
+        let was_served = matches!(
+            before,
+            Some(Self::Watched(..) | Self::Unusable { was_served: true, .. })
+        );
+        // Retry sooner after a failed request or the removal of a CRD, because those are usually temporary, whereas an
+        // unknown kind may never be installed.
+        let limits = if was_served || matches!(error, KindError::Undiscovered { .. }) {
+            Backoff::new(DISCOVERY_RETRY, UNUSABLE_KIND_RETRY)
+        } else {
+            Backoff::new(UNUSABLE_KIND_RETRY, MAX_RETRY)
         };
         let backoff = limits.after(match before {
             Some(Self::Unusable { backoff, .. }) => Some(*backoff),
-            Some(Self::Watched(_)) | None => None,
+            Some(Self::Watched(..)) | None => None,
         });
         let until = now.plus(backoff);
-        Self::Unusable { error, backoff, until }
-    }
-
-    /// Returns whether the kind is unusable and no autoscaler has retried it for a long time.
-    fn is_expired(&self, now: BootTime) -> bool {
-        matches!(self, Self::Unusable { until, .. } if now.since(*until) >= MAX_RETRY)
+        Self::Unusable {
+            error,
+            backoff,
+            until,
+            was_served,
+        }
     }
 }
 
@@ -134,42 +145,35 @@ impl Targets {
             retries: Retries::default(),
             namespace,
             stop,
-            kinds: Mutex::default(),
+            kinds: std::sync::Mutex::default(),
         }
     }
 
     /// Returns the referenced kind, after discovering it and waiting for its initial list.
     async fn kind(&self, reference: &ScaleTargetRef) -> Result<Arc<Kind>, TargetError> {
-        let kind = self.discovered(reference).await?;
+        let handle = self.subscribe(reference);
+        let kind = self.discovered(&handle.0, reference).await?;
         kind.usable().await.map(|()| kind)
     }
 
     /// Returns the referenced kind, and discovers it if necessary. Each kind has its own lock, so a thousand
     /// autoscalers of one kind cause only one request. A hanging API blocks only the autoscalers whose targets it
     /// serves.
-    async fn discovered(&self, reference: &ScaleTargetRef) -> Result<Arc<Kind>, KindError> {
-        let state = self.kind_state(reference).await;
+    async fn discovered(&self, state: &KindState, reference: &ScaleTargetRef) -> Result<Arc<Kind>, KindError> {
         let mut entry = state.lock().await;
         match &*entry {
-            Some(Entry::Watched(kind)) => return Ok(kind.clone()),
+            Some(Entry::Watched(kind, watch)) if !watch.is_finished() => return Ok(kind.clone()),
             Some(Entry::Unusable { error, until, .. }) if self.clock.boot() < *until => return Err(error.clone()),
-            Some(Entry::Unusable { .. }) | None => {}
+            Some(Entry::Watched(..) | Entry::Unusable { .. }) | None => {}
         }
         let (group, version) = reference.group_version();
-        // Treat the beta versions of the `apps` group as `v1`. Kubernetes 1.16 removed them, but manifests can still
-        // name them, because the HPA ignores the version.
-        let version = if group == "apps" && version.starts_with("v1beta") {
-            "v1"
-        } else {
-            version
-        };
         let wanted = GroupVersionKind::gvk(group, version, &reference.kind);
         let discovery = Kind::discover(&self.client, &self.discovery, &wanted, self.namespace.as_deref());
         match Box::pin(discovery).await {
             Ok(kind) => {
                 let kind = Arc::new(kind);
-                kind.clone().watch(&self.client, self.stop.clone());
-                *entry = Some(Entry::Watched(kind.clone()));
+                let watch = kind.clone().watch(&self.client, self.stop.clone());
+                *entry = Some(Entry::Watched(kind.clone(), watch));
                 Ok(kind)
             }
             Err(error) => {
@@ -179,16 +183,17 @@ impl Targets {
         }
     }
 
-    async fn kind_state(&self, reference: &ScaleTargetRef) -> KindState {
+    /// Returns a handle that keeps the referenced kind discovered and watched between evaluations.
+    pub(crate) fn subscribe(&self, reference: &ScaleTargetRef) -> KindHandle {
         let key = (reference.api_version.clone(), reference.kind.clone());
-        let mut kinds = self.kinds.lock().await;
-        if let Some(state) = kinds.get(&key) {
-            return state.clone();
+        let mut kinds = self.kinds.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(state) = kinds.get(&key).and_then(Weak::upgrade) {
+            return KindHandle(state);
         }
-        let now = self.clock.boot();
-        let is_expired = |entry: &Option<Entry>| entry.as_ref().is_some_and(|entry| entry.is_expired(now));
-        kinds.retain(|_, state| !state.try_lock().is_ok_and(|entry| is_expired(&entry)));
-        kinds.entry(key).or_default().clone()
+        kinds.retain(|_, state| state.strong_count() > 0);
+        let state = Arc::default();
+        kinds.insert(key, Arc::downgrade(&state));
+        KindHandle(state)
     }
 
     /// Returns the target from the watch cache. Reads it from the API server instead if the cache is stale.
@@ -267,9 +272,8 @@ fn most_similar(name: &str, others: Vec<String>) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Simulates repeated discovery failures. Returns the retry delays in seconds, the last entry, and the time of the
-    /// last attempt.
-    fn delays(error: &KindError) -> (Vec<u64>, Entry, BootTime) {
+    /// Simulates repeated discovery failures. Returns the retry delays in seconds.
+    fn delays(error: &KindError) -> Vec<u64> {
         let mut now = BootTime::default();
         let mut entry = Entry::unusable(None, error.clone(), now);
         let mut delays = Vec::new();
@@ -281,16 +285,14 @@ mod tests {
             now = until;
             entry = Entry::unusable(Some(&entry), error.clone(), now);
         }
-        (delays, entry, now)
+        delays
     }
 
     #[test]
     fn discovery_of_an_unknown_kind_is_retried_with_growing_backoff() {
         let (api_version, kind) = ("example.com/v1".to_owned(), "Gadget".to_owned());
-        let (delays, entry, now) = delays(&KindError::Unknown { api_version, kind });
+        let delays = delays(&KindError::Unknown { api_version, kind });
         assert_eq!(delays, [30, 60, 120, 240, 480, 600, 600]);
-        assert!(!entry.is_expired(now.plus(Duration::from_mins(19))));
-        assert!(entry.is_expired(now.plus(Duration::from_mins(20))));
     }
 
     #[test]
@@ -304,7 +306,7 @@ mod tests {
     #[test]
     fn failed_discovery_request_is_retried_within_30_seconds() {
         let (kind, category) = ("Deployment".to_owned(), "timeout");
-        let (delays, ..) = delays(&KindError::Undiscovered { kind, category });
+        let delays = delays(&KindError::Undiscovered { kind, category });
         assert_eq!(delays, [5, 10, 20, 30, 30, 30, 30]);
     }
 }

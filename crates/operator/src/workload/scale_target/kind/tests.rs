@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::*;
 use crate::api_server::scripted::{ScriptedServer, Watch};
-use crate::workload::scale_target::{TargetView, Targets};
+use crate::workload::scale_target::{KindHandle, TargetView, Targets};
 
 const DEPLOYMENTS: &str = "/apis/apps/v1/deployments";
 const WEB: &str = "/apis/apps/v1/namespaces/default/deployments/web";
@@ -30,9 +30,15 @@ fn scale(server: &ScriptedServer, replicas: u32) {
     server.serve(WEB, deployment);
 }
 
-fn targets(server: &ScriptedServer) -> Targets {
+fn targets(server: &ScriptedServer) -> (Targets, KindHandle) {
     let (clock, guard) = ScriptedServer::clock_and_guard();
-    Targets::new(server.client(), guard, clock, None, CancellationToken::new())
+    let targets = Targets::new(server.client(), guard, clock, None, CancellationToken::new());
+    let handle = targets.subscribe(&reference());
+    (targets, handle)
+}
+
+fn reference() -> ScaleTargetRef {
+    serde_json::from_value(json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"})).unwrap()
 }
 
 /// Returns the number of direct reads of the Deployment.
@@ -41,9 +47,7 @@ fn reads(server: &ScriptedServer) -> usize {
 }
 
 async fn seen(targets: &Targets) -> Result<TargetView, TargetError> {
-    let reference = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
-    let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
-    targets.watched(&targets.guard, &reference, "default").await
+    targets.watched(&targets.guard, &reference(), "default").await
 }
 
 async fn replicas(targets: &Targets) -> Option<Replicas> {
@@ -57,7 +61,7 @@ async fn pass(seconds: u64) {
 #[tokio::test(start_paused = true)]
 async fn target_is_read_from_the_api_server_while_its_watch_keeps_failing() {
     let server = server(Watch::Refused(500));
-    let targets = targets(&server);
+    let (targets, _handle) = targets(&server);
     assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
     // Another client scales the target, and the failing watch misses the change.
     scale(&server, 5);
@@ -78,7 +82,7 @@ async fn target_is_read_from_the_api_server_while_its_watch_keeps_failing() {
 async fn failing_initial_list_is_reported_with_its_cause() {
     let server = server(Watch::Silent);
     server.refuse(DEPLOYMENTS, 500);
-    let targets = targets(&server);
+    let (targets, _handle) = targets(&server);
     pass(1).await;
     let error = seen(&targets).await.unwrap_err();
     let TargetError::NotSynced {
@@ -99,7 +103,7 @@ async fn failing_initial_list_is_reported_with_its_cause() {
 #[tokio::test(start_paused = true)]
 async fn forbidden_watch_recovers_when_the_permission_is_granted() {
     let server = server(Watch::Refused(403));
-    let targets = targets(&server);
+    let (targets, _handle) = targets(&server);
     let _ = seen(&targets).await;
     pass(40).await;
     let error = seen(&targets).await.unwrap_err();
@@ -112,7 +116,7 @@ async fn forbidden_watch_recovers_when_the_permission_is_granted() {
 #[tokio::test(start_paused = true)]
 async fn brief_403_from_a_starting_api_server_is_not_reported_as_a_missing_permission() {
     let server = server(Watch::Refused(403));
-    let targets = targets(&server);
+    let (targets, _handle) = targets(&server);
     let _ = seen(&targets).await;
     pass(3).await;
     assert_eq!(server.request_count(&format!("watch {DEPLOYMENTS}")), 3);
@@ -126,7 +130,7 @@ async fn brief_403_from_a_starting_api_server_is_not_reported_as_a_missing_permi
 #[tokio::test(start_paused = true)]
 async fn target_is_read_from_the_cache_if_its_watch_reconnects_after_each_disconnect() {
     let server = server(Watch::Cut(Duration::from_secs(35)));
-    let targets = targets(&server);
+    let (targets, _handle) = targets(&server);
     for _ in 0..10 {
         assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
         pass(60).await;
@@ -134,4 +138,49 @@ async fn target_is_read_from_the_cache_if_its_watch_reconnects_after_each_discon
     assert_eq!(reads(&server), 0);
     let watches = server.request_count(&format!("watch {DEPLOYMENTS}"));
     assert!(watches > 5, "only {watches} watches were started");
+}
+
+#[tokio::test(start_paused = true)]
+async fn r44_forbidden_kind_is_listed_only_until_its_last_handle_is_dropped() {
+    let server = server(Watch::Silent);
+    server.refuse(DEPLOYMENTS, 403);
+    let (targets, first) = targets(&server);
+    let second = targets.subscribe(&reference());
+    seen(&targets).await.unwrap_err();
+    let lists = || server.request_count(&format!("get {DEPLOYMENTS}"));
+    for (handle, continues) in [(first, true), (second, false)] {
+        drop(handle);
+        let before = lists();
+        pass(600).await;
+        assert_eq!(lists() > before, continues);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn r44_kind_that_was_removed_for_an_hour_is_found_within_30_seconds_of_its_return() {
+    let server = server(Watch::Refused(404));
+    let (targets, _handle) = targets(&server);
+    seen(&targets).await.unwrap();
+    server.unserve("/apis/apps/v1");
+    for _ in 0..240 {
+        pass(15).await;
+        let error = seen(&targets).await.unwrap_err();
+        assert!(matches!(error, TargetError::Kind(KindError::Unknown { .. })), "{error}");
+    }
+    server.serve_kinds("apps/v1", &[("deployments", "Deployment")]);
+    server.set_watch(DEPLOYMENTS, Watch::Silent);
+    pass(30).await;
+    assert_eq!(replicas(&targets).await, Some(Replicas::new(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn r44_outdated_discovery_is_not_repeated_by_every_evaluation() {
+    let server = server(Watch::Refused(404));
+    let (targets, _handle) = targets(&server);
+    for _ in 0..60 {
+        seen(&targets).await.unwrap();
+        pass(1).await;
+    }
+    let discoveries = server.request_count("get /apis/apps/v1");
+    assert!((2..=12).contains(&discoveries), "{discoveries}");
 }
