@@ -9,6 +9,7 @@ mod admission;
 mod backends;
 mod brokers;
 mod busy_pods;
+mod clock;
 mod contention;
 mod describe;
 mod examples;

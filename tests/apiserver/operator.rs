@@ -43,8 +43,13 @@ impl TestEnv {
 
     /// Starts an operator with the given kubeconfig. Does not wait for it.
     pub(crate) fn spawn_operator(&self, name: &str, kubeconfig: &Path, flags: &[&str]) -> Operator {
+        Operator::spawn(self.operator_spec(name, kubeconfig, flags)).unwrap()
+    }
+
+    /// Returns the command line and the environment of an operator.
+    pub(crate) fn operator_spec(&self, name: &str, kubeconfig: &Path, flags: &[&str]) -> ProcessSpec {
         let log = self.directory.join(format!("{name}.log"));
-        let spec = ProcessSpec::new(name, &self.program, log)
+        ProcessSpec::new(name, &self.program, log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
             .args(self.source.iter().flat_map(|url| ["--prometheus-url", url.as_str()]))
             .env(
@@ -56,7 +61,6 @@ impl TestEnv {
             .env("MIN_INTERVAL", "1")
             .env("LEASE_DURATION", "15")
             .env("API_TIMEOUT", "2.5")
-            .args(flags.iter().copied());
-        Operator::spawn(spec).unwrap()
+            .args(flags.iter().copied())
     }
 }

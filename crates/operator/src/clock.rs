@@ -4,12 +4,22 @@
 //! back, and it keeps running while the process is stopped or the machine is suspended. A leader that resumes late
 //! therefore notices that its Lease has expired.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use autoscaler_core::Seconds;
+use autoscaler_core::observation::allowed_skew;
 use jiff::{SignedDuration, Timestamp};
 use rustix::time::{ClockId, clock_gettime};
+use tokio_util::sync::CancellationToken;
+
+/// The time for which only the wall clock must agree with the API server, before this clock counts as outdated.
+const OUTDATED_AFTER: Duration = Duration::from_mins(1);
+
+/// The smallest step of the wall clock that counts as a correction. Without it, real skew right at the limit could put
+/// the two local clocks on different sides of that limit.
+const SMALLEST_CORRECTION: SignedDuration = SignedDuration::from_secs(1);
 
 /// The time since boot, used for deadlines. Values are comparable only within one machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -34,7 +44,16 @@ pub(crate) struct Clock {
     source: Source,
     wall_at_start: Timestamp,
     boot_at_start: BootTime,
-    skew_milliseconds: Arc<AtomicI64>,
+    skew: Arc<Skew>,
+}
+
+/// The results of the comparisons with the API server's clock.
+#[derive(Debug, Default)]
+struct Skew {
+    milliseconds: AtomicI64,
+    /// The time since which only the wall clock has agreed with the API server.
+    corrected_since: Mutex<Option<BootTime>>,
+    outdated: CancellationToken,
 }
 
 /// The underlying source of time.
@@ -51,14 +70,14 @@ enum Source {
 }
 
 impl Clock {
-    /// Creates the clock. The wall clock is read only here.
+    /// Creates the clock, and sets it from the wall clock.
     pub(crate) fn start() -> Self {
         let (wall_at_start, boot_at_start) = read_both_clocks();
         Self {
             source: Source::Boot,
             wall_at_start,
             boot_at_start,
-            skew_milliseconds: Arc::default(),
+            skew: Arc::default(),
         }
     }
 
@@ -73,7 +92,7 @@ impl Clock {
             source,
             wall_at_start: Timestamp::UNIX_EPOCH,
             boot_at_start: source.read(),
-            skew_milliseconds: Arc::default(),
+            skew: Arc::default(),
         }
     }
 
@@ -111,14 +130,46 @@ impl Clock {
     ///
     /// The header has a resolution of one second, so a local time within that second counts as no skew.
     pub(crate) fn note_server_date(&self, date: Timestamp) {
-        let ahead = self.now().as_millisecond() - date.as_millisecond();
+        self.compare(date, self.wall());
+    }
+
+    fn compare(&self, date: Timestamp, wall: Timestamp) {
+        let now = self.now();
+        let ahead = now.as_millisecond() - date.as_millisecond();
         let skew = if (0..1_000).contains(&ahead) { 0 } else { ahead };
-        self.skew_milliseconds.store(skew, Ordering::Relaxed);
+        self.skew.milliseconds.store(skew, Ordering::Relaxed);
+
+        let agrees = |time: Timestamp| time.duration_since(date).abs() <= allowed_skew(Seconds::new(0));
+        let mut since = self.skew.corrected_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_corrected = agrees(wall) && !agrees(now) && wall.duration_since(now).abs() >= SMALLEST_CORRECTION;
+        if !is_corrected {
+            *since = None;
+            return;
+        }
+        let boot = self.boot();
+        let began = *since.get_or_insert(boot);
+        if boot.since(began) >= OUTDATED_AFTER {
+            self.skew.outdated.cancel();
+        }
+    }
+
+    fn wall(&self) -> Timestamp {
+        match self.source {
+            Source::Boot => Timestamp::now(),
+            #[cfg(test)]
+            Source::Simulated { .. } => self.now(),
+        }
+    }
+
+    /// Returns a token that is cancelled once the wall clock has agreed with the API server for a minute, while this
+    /// clock has not. Only a restart ends that skew, because this clock never steps (R17).
+    pub(crate) fn outdated(&self) -> CancellationToken {
+        self.skew.outdated.child_token()
     }
 
     /// Returns how far this clock is ahead of the API server's clock.
     pub(crate) fn skew(&self) -> SignedDuration {
-        SignedDuration::from_millis(self.skew_milliseconds.load(Ordering::Relaxed))
+        SignedDuration::from_millis(self.skew.milliseconds.load(Ordering::Relaxed))
     }
 }
 
@@ -225,6 +276,33 @@ mod tests {
         assert_eq!(skew_after(1, second).await, SignedDuration::from_secs(1));
         let ahead = second + SignedDuration::from_secs(61);
         assert_eq!(skew_after(0, ahead).await, SignedDuration::from_secs(-60));
+    }
+
+    /// Each pair says by how many milliseconds the API server and the wall clock are ahead. Pairs are 20 s apart.
+    #[rstest::rstest]
+    #[case::was_behind(&[(60_000, 60_000); 4], true)]
+    #[case::was_ahead(&[(-60_000, -59_000); 4], true)]
+    #[case::less_than_a_minute(&[(60_000, 60_000); 3], false)]
+    #[case::one_api_server_differs(&[(9_000, 9_000), (9_000, 9_000), (0, 9_000), (9_000, 9_000), (9_000, 9_000)], false)]
+    #[case::real_skew(&[(60_000, 0); 9], false)]
+    #[case::real_skew_at_the_limit(&[(5_001, 2); 9], false)]
+    #[case::wall_clock_became_wrong(&[(0, 60_000); 9], false)]
+    #[case::wall_clock_is_still_wrong(&[(60_000, 30_000); 9], false)]
+    #[case::small_correction(&[(4_000, 4_000); 9], false)]
+    #[tokio::test(start_paused = true)]
+    async fn r17_clock_is_outdated_once_only_the_wall_clock_was_right_for_a_minute(
+        #[case] offsets: &[(i64, i64)],
+        #[case] expected: bool,
+    ) {
+        let clock = Clock::simulated(0);
+        for &(server, wall) in offsets {
+            let now = clock.now();
+            let [date, wall] = [server, wall].map(|offset| now + SignedDuration::from_millis(offset));
+            clock.compare(date, wall);
+            assert_eq!(clock.now(), now);
+            tokio::time::advance(Duration::from_secs(20)).await;
+        }
+        assert_eq!(clock.outdated().is_cancelled(), expected);
     }
 
     #[test]

@@ -276,7 +276,7 @@ reasons! {
     /// The clocks of the operator and of the API server differ by more than one interval, and by more than 5
     /// seconds. So the target does not scale down.
     CLOCK_SKEW = "ClockSkew", LIMITED,
-        "Correct the clocks of the nodes (NTP). If the clock of the operator's node was wrong, restart the operator.";
+        "Correct the clocks of the nodes (NTP). If the clock of the operator's node was wrong, the operator then restarts by itself.";
     /// The operator did not evaluate for a while, or it cannot trust the stored history. So the stabilization windows
     /// start again. If the operator cannot check a query's series for gaps, it assumes that there was one (see the
     /// reason `DataGap`).

@@ -58,14 +58,18 @@ pub enum RunError {
     /// The signal handlers could not be installed. Without them, SIGTERM could kill the process during a write.
     #[error("failed to listen for signals")]
     Signals(#[source] std::io::Error),
+    /// The operator has shut down cleanly, because only a new process can adopt the corrected time (R17).
+    #[error("the node's clock was corrected after the operator started; a restart adopts the new time")]
+    ClockCorrected,
 }
 
-/// Runs the operator until it receives SIGTERM or SIGINT.
+/// Runs the operator until it receives SIGTERM or SIGINT, or its clock is outdated.
 pub async fn run(args: Args) -> Result<(), RunError> {
     reject_debug_overrides(std::env::vars_os().map(|(name, _)| name))?;
     let timing = Timing::new(args.lease_duration, args.api_timeout)?;
-    let shutdown = on_signals().map_err(RunError::Signals)?;
     let clock = Clock::start();
+    let shutdown = clock.outdated();
+    cancel_on_signals(shutdown.clone()).map_err(RunError::Signals)?;
     let (metrics, registry) = Metrics::new(&clock);
     let (health, ready) = (Checks::default(), Checks::default());
     let config = client::config(args.kubeconfig.as_deref()).await?;
@@ -106,7 +110,7 @@ pub async fn run(args: Args) -> Result<(), RunError> {
         Box::pin(lead(process.clone(), term, stop))
     });
     tokio::select! {
-        () = held => Ok(()),
+        () = held => if process.clock.outdated().is_cancelled() { Err(RunError::ClockCorrected) } else { Ok(()) },
         never = Arc::clone(&process.sources).follow() => match never {},
         never = overload::watch(process.guard.queue().clone(), metrics.clone()) => match never {},
         Err(error) = served => Err(RunError::Served(error)),
@@ -152,19 +156,17 @@ async fn serve(listener: TcpListener, admin: Admin) -> std::io::Result<()> {
     served.map_err(std::io::Error::other)
 }
 
-fn on_signals() -> std::io::Result<CancellationToken> {
+fn cancel_on_signals(shutdown: CancellationToken) -> std::io::Result<()> {
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    let shutdown = CancellationToken::new();
-    let signalled = shutdown.clone();
     tokio::spawn(async move {
         tokio::select! {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
         tracing::info!("received a shutdown signal");
-        signalled.cancel();
+        shutdown.cancel();
     });
-    Ok(shutdown)
+    Ok(())
 }
 
 fn reject_debug_overrides(mut names: impl Iterator<Item = OsString>) -> Result<(), RunError> {
