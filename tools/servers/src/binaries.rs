@@ -1,7 +1,8 @@
 //! Locates the programs that tests run (`kube-apiserver`, `prometheus`, …), and obtains those that are missing.
 //!
 //! The search order is the directory `KUBEBUILDER_ASSETS`, the cache, and the PATH. A program that is in none of them
-//! comes from a package, from its official release, or from pinned Go modules: see `source.rs`.
+//! comes from a package, from its official release, or from pinned Go modules: see `source.rs`. kubectl is never taken
+//! from the PATH.
 
 pub mod build;
 mod prebuilt;
@@ -217,7 +218,7 @@ pub enum BinaryError {
     /// No source provided the program.
     #[error(
         "{program} {wanted} is missing, and could not be obtained:\n  {}\nFix one of these causes, or put {program} \
-         on the PATH or into the directory KUBEBUILDER_ASSETS",
+         into the directory KUBEBUILDER_ASSETS",
         causes.join("\n  ")
     )]
     Missing {
@@ -267,7 +268,10 @@ impl Versions {
         if let Some(path) = sources.iter().find_map(|source| source.cached(program, self, &cache)) {
             return Ok(path);
         }
-        if let Some(path) = search::on_path(program, self) {
+        // The kubectl on the PATH may be a wrapper that ignores KUBECONFIG, and uses the user's own cluster.
+        if program != Program::Kubectl
+            && let Some(path) = search::on_path(program, self)
+        {
             return Ok(path);
         }
         let mut causes = Vec::new();

@@ -265,6 +265,19 @@ fn program_in_kubebuilder_assets_is_preferred_to_one_on_the_path_unless_too_old(
     assert_eq!(etcd(&command.output().unwrap()), named("etcd", machine.path.path()));
 }
 
+#[test]
+fn kubectl_on_the_path_is_never_run_even_if_no_source_has_one() {
+    let machine = Machine::new().with_curl();
+    let calls = machine.cache.path().join("calls");
+    let wrapper = format!("echo kubectl >>{}; echo Client Version: v1.36.3", calls.display());
+    program(&machine.path, "kubectl", &wrapper);
+    shell(machine.mirror.files.path(), "rm $(find . -name kubectl)");
+    let output = machine.command_for("demo").output().unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert!(stderr.contains("kubectl 1.30 or newer is missing"), "{stderr}");
+    assert_eq!(machine.calls(), [""; 0]);
+}
+
 /// The test uses Kubernetes 1.34, because a current envtest installs that version.
 #[test]
 fn untested_kubernetes_version_in_kubebuilder_assets_is_skipped_with_a_warning() {
