@@ -17,8 +17,6 @@ use crate::test_env::TestEnv;
 async fn on_own_plane(name: &str) -> TestEnv {
     let options = PlaneOptions::default()
         .with_ready_pods()
-        // The API server requires this address although it publishes none, and finds none on a loopback-only network.
-        .with_api_server_arg("--advertise-address=192.0.2.1")
         .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=2s");
     let plane = Box::leak(Box::new(ControlPlane::start(options).await.unwrap()));
     install(plane).await;

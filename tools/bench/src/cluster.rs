@@ -72,11 +72,7 @@ impl Cluster {
     /// Starts a cluster whose services have one replica and its load, or none of either if they are asleep.
     pub(crate) async fn start(run: Run) -> Result<Self> {
         let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("audit-policy.yaml");
-        let options = PlaneOptions::default()
-            .with_api_server_arg(format!("--audit-policy-file={}", policy.display()))
-            // The API server requires an advertise address although it publishes none, and cannot detect one on a
-            // loopback-only network.
-            .with_api_server_arg("--advertise-address=192.0.2.1");
+        let options = PlaneOptions::default().with_api_server_arg(format!("--audit-policy-file={}", policy.display()));
         let has_pods = run.workload == Workload::Cpu;
         let options = if has_pods {
             let controllers = "--controllers=clusterrole-aggregation,deployment,replicaset,nodelifecycle";

@@ -67,6 +67,8 @@ impl Commands<'_> {
             "--bind-address=127.0.0.1".to_owned(),
             // Endpoints may not be loopback addresses, so the server must not try to publish its own.
             "--endpoint-reconciler-type=none".to_owned(),
+            // The server still requires an address, and cannot detect one without a default route.
+            "--advertise-address=192.0.2.1".to_owned(),
             format!("--tls-cert-file={}", certificates.serving_file().display()),
             format!("--tls-private-key-file={}", certificates.serving_key_file().display()),
             format!("--token-auth-file={}", self.access.token_file().display()),
