@@ -14,12 +14,14 @@ mod traces;
 mod untidy;
 mod validation;
 
+use std::ffi::OsStr;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
 use autoscaler_api::KIND;
+use autoscaler_testkit::environment::clean_command;
 use autoscaler_testkit::prometheus::Prometheus;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -31,7 +33,12 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// Runs the plugin, and returns its exit code, stdout and stderr. Set `TESTED_PLUGIN` to test another binary.
 pub(crate) async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, String) {
-    output_of(&mut Command::new(plugin()), arguments, input).await
+    output_of(&mut without_cluster(plugin()), arguments, input).await
+}
+
+/// Returns a command that finds no kubeconfig unless the test names one.
+fn without_cluster(program: impl AsRef<OsStr>) -> Command {
+    clean_command(program, env!("CARGO_TARGET_TMPDIR"))
 }
 
 fn plugin() -> PathBuf {
@@ -60,7 +67,6 @@ fn patched(mut object: Value, patch: &Value) -> Value {
 
 async fn output_of(command: &mut Command, arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let piped = command
-        .env_remove("PROMETHEUS_URL")
         .args(arguments)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

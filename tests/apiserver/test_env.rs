@@ -9,6 +9,7 @@ use std::time::Duration;
 use autoscaler_api::{KIND, MetricAutoscaler, MetricAutoscalerStatus};
 use autoscaler_testkit::audit::{AuditLog, Mark};
 use autoscaler_testkit::binaries::{Program, Versions};
+use autoscaler_testkit::environment::{clean_command, helm, path_with};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
@@ -270,15 +271,18 @@ impl TestEnv {
     /// Runs a guide's commands with bash, in this environment's directory and namespace. Returns their output.
     pub(crate) async fn shell(&self, script: &str) -> String {
         let kubectl = Versions::default().locate(Program::Kubectl).unwrap();
-        let [kubectl, plugin] = [kubectl, operator_binary()].map(|it| it.parent().unwrap().display().to_string());
-        let prelude = format!(
-            "export PATH={kubectl}:{plugin}:$PATH KUBECONFIG=$PWD/admin.kubeconfig NS={}
-            cp {} $KUBECONFIG; kubectl config set-context --current --namespace $NS >/dev/null",
-            self.namespace,
-            self.plane.kubeconfig_path().display(),
-        );
-        let mut bash = tokio::process::Command::new("bash");
+        let mut programs = vec![kubectl, operator_binary()];
+        if script.contains("helm ") {
+            programs.push(helm());
+        }
+        let kubeconfig = self.directory.join("admin.kubeconfig");
+        std::fs::copy(self.plane.kubeconfig_path(), &kubeconfig).unwrap();
+        let prelude = "kubectl config set-context --current --namespace $NS >/dev/null";
+        let mut bash = clean_command("bash", self.plane.directory());
         bash.current_dir(&self.directory)
+            .env("PATH", path_with(&programs))
+            .env("KUBECONFIG", kubeconfig)
+            .env("NS", &self.namespace)
             .args(["-ec", &format!("{prelude}\n{script}")]);
         let output = bash.output().await.unwrap();
         assert!(

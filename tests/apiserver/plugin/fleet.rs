@@ -9,9 +9,8 @@ use autoscaler_testkit::http::pooled_client;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
-use tokio::process::Command;
 
-use super::{autoscaler, hpa, mas, output_of, patched, plugin};
+use super::{autoscaler, hpa, mas, output_of, patched, plugin, without_cluster};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 fn named(name: &str, query: &str, spec: &Value) -> Value {
@@ -112,7 +111,7 @@ async fn interrupted_run_prints_the_finished_rows() {
         "--prometheus",
         &env.proxy.url(),
     ];
-    let mut command = Command::new(plugin());
+    let mut command = without_cluster(plugin());
     let command = command.args(flags).env("KUBECONFIG", env.plane.kubeconfig_path());
     let child = command
         .stdout(Stdio::piped())
@@ -205,7 +204,7 @@ async fn time_of_a_fleet_replay() {
             prometheus.url()
         );
         let before = cpu().await;
-        let mut bash = Command::new("bash");
+        let mut bash = without_cluster("bash");
         let bash = bash
             .args(["-c", &script])
             .arg(plugin())

@@ -4,9 +4,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use serde_json::{Value, json};
-use tokio::process::Command;
 
-use super::{as_admin, autoscalers, hpa, mas, output_of, patched, plugin};
+use super::{as_admin, autoscalers, hpa, mas, output_of, patched, plugin, without_cluster};
 use crate::test_env::{TestEnv, assert_contains};
 
 #[tokio::test]
@@ -81,7 +80,7 @@ async fn names_labels_impersonation_and_output_formats_work_as_in_kubectl() {
         (&["--context", ""], &format!("{context}\n:4\n")),
         (&["replay", "-n", &env.namespace, "hpa/"], "hpa/mail\nhpa/web\n:4\n"),
     ] {
-        let mut command = Command::new(&completer);
+        let mut command = without_cluster(&completer);
         let (_, output, _) = output_of(command.env("KUBECONFIG", env.plane.kubeconfig_path()), words, &[]).await;
         assert_eq!(output, expected, "{words:?}");
     }
@@ -117,7 +116,7 @@ async fn kubeconfig_list_skips_missing_files_and_runs_a_credential_plugin_once()
     ] {
         let file = env.directory.join("first.json");
         fs::write(&file, first.to_string()).unwrap();
-        let mut command = Command::new(plugin());
+        let mut command = without_cluster(plugin());
         command.env(
             "KUBECONFIG",
             format!(
@@ -145,8 +144,8 @@ async fn proxy_variable_applies_to_a_remote_prometheus_but_not_to_loopback() {
         (env.prometheus.url(), "http://prometheus.invalid".to_owned()),
         (closed, env.prometheus.url()),
     ] {
-        let mut command = Command::new(plugin());
-        command.env_clear().env("HTTP_PROXY", proxy);
+        let mut command = without_cluster(plugin());
+        command.env_remove("no_proxy").env("HTTP_PROXY", proxy);
         let arguments = ["lint", "-n", "shop", "-f", "-", "--prometheus", &url];
         let (code, _, errors) = output_of(&mut command, &arguments, input.to_string().as_bytes()).await;
         assert_eq!(code, 0, "{errors}");

@@ -9,6 +9,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use acceptance::docs::spec_of;
+use autoscaler_testkit::environment::clean_command;
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::ports::free_address;
 use autoscaler_testkit::prometheus::PrometheusOptions;
@@ -17,7 +18,6 @@ use autoscaler_testkit::wait::eventually_slowly;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
 
 use super::SPEED;
 use super::jobs::{Job, JobLog, Trace};
@@ -223,7 +223,7 @@ impl Pool {
 
     async fn produce(&self, lines: String) -> Result<(), String> {
         let command = self.system.producer();
-        let mut producer = Command::new(&command[0]);
+        let mut producer = clean_command(&command[0], env!("CARGO_TARGET_TMPDIR"));
         producer.args(&command[1..]).envs(self.variables()).kill_on_drop(true);
         let mut producer = producer.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut input = producer.stdin.take().unwrap();

@@ -72,7 +72,5 @@ pub(crate) fn operator(cluster: &Cluster, program: &Path, identity: &str) -> Res
         .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()))
         .args(["--prometheus-url", &cluster.prometheus.url()])
         .args(["--lease-namespace", OPERATOR, "--identity", identity]);
-    // Clear the environment, because every operator flag can also be set by an environment variable.
-    let spec = std::env::vars_os().fold(spec, |spec, (name, _)| spec.without_env(name.to_string_lossy()));
     Ok(Operator::spawn(spec.env("TOKIO_WORKER_THREADS", "1"))?)
 }

@@ -48,8 +48,6 @@ impl Cluster {
         let spec = ProcessSpec::new(OPERATOR, std::env::current_exe()?.with_file_name(OPERATOR), log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
             .args(["--prometheus-url", &prometheus.url(), "--min-interval", "1"]);
-        // Clear the environment, because every operator flag can also be set by an environment variable.
-        let spec = std::env::vars_os().fold(spec, |spec, (name, _)| spec.without_env(name.to_string_lossy()));
         let operator = Operator::spawn(spec)?;
         step(&format!("{OPERATOR:43} # the operator starts"), operator.ready()).await?;
         prometheus.add_target(OPERATOR, operator.address, &[])?;

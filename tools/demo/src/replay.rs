@@ -1,8 +1,8 @@
 //! Replays the demo's first part with `kubectl mas replay`, from the data that Prometheus recorded.
 
 use anyhow::{Result, ensure};
+use autoscaler_testkit::environment::clean_command;
 use k8s_openapi::jiff::Timestamp;
-use tokio::process::Command;
 
 use crate::cluster::Cluster;
 use crate::screen::{Tone, print_line};
@@ -45,11 +45,9 @@ pub(crate) async fn show(cluster: &Cluster, since: Timestamp) -> Result<()> {
                 words.join(" ").replace(setting, &format!("'{setting}'"))
             ),
         );
-        let mut plugin = Command::new(std::env::current_exe()?.with_file_name("kubectl-mas"));
-        plugin
-            .args(words)
-            .env_clear()
-            .env("KUBECONFIG", cluster.plane.kubeconfig_path());
+        let program = std::env::current_exe()?.with_file_name("kubectl-mas");
+        let mut plugin = clean_command(program, cluster.plane.directory());
+        plugin.args(words).env("KUBECONFIG", cluster.plane.kubeconfig_path());
         let output = plugin.kill_on_drop(true).output().await?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let stdout_text = String::from_utf8_lossy(&output.stdout);

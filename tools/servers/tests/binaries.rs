@@ -62,6 +62,8 @@ impl Machine {
             .stderr(Stdio::piped());
         command
             .env("PATH", self.path.path())
+            // The user's .curlrc may name a proxy.
+            .env("no_proxy", "*")
             .env("TESTKIT_MIRROR", &self.mirror.url)
             .env("METRICAUTOSCALER_CACHE", self.cache.path());
         command

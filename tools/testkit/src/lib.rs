@@ -13,6 +13,7 @@ pub mod auth_proxy;
 pub mod certificates;
 pub mod delivery;
 pub mod elasticsearch;
+pub mod environment;
 pub mod etcd;
 pub mod exporter;
 pub mod fault_proxy;

@@ -17,7 +17,6 @@ mod registry;
 mod state;
 mod volumes;
 
-use std::env;
 use std::ffi::OsString;
 use std::fs;
 use std::io;
@@ -28,6 +27,7 @@ use std::time::Duration;
 use crate::binaries::{BinaryError, Program, Versions};
 use crate::certificates::NODE_ADDRESS;
 use crate::component::Component;
+use crate::environment::{helm, path_with};
 use crate::isolation::{IsolationError, cgroup};
 use crate::plane::{ControlPlane, PlaneError, PlaneOptions};
 use crate::process::ProcessError;
@@ -172,15 +172,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Returns the environment variables that point a shell's `kubectl` at this cluster.
-    pub fn environment(&self) -> [(&'static str, OsString); 3] {
-        let mut path = self.directory().join("bin").into_os_string();
-        path.push(":");
-        path.push(env::var_os("PATH").unwrap_or_default());
+    /// Returns the environment variables that point a shell's kubectl and Helm at this cluster.
+    pub fn environment(&self) -> [(&'static str, OsString); 4] {
         [
             ("KUBECONFIG", self.plane.kubeconfig_path().into()),
             ("KUBECACHEDIR", self.directory().join("kubectl-cache").into()),
-            ("PATH", path),
+            ("KUBERC", "off".into()),
+            ("PATH", path_with(&[self.directory().join("bin/kubectl"), helm()])),
         ]
     }
 

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 pub use rustix::process::Signal;
 use rustix::process::{Pid, kill_process, kill_process_group};
 
+use crate::environment::clean_command;
 use crate::wait::within;
 
 /// The number of log lines that an error quotes.
@@ -110,7 +111,7 @@ pub struct ProcessSpec {
     program: PathBuf,
     log: PathBuf,
     arguments: Vec<String>,
-    environment: Vec<(String, Option<String>)>,
+    environment: Vec<(String, String)>,
 }
 
 impl ProcessSpec {
@@ -139,38 +140,27 @@ impl ProcessSpec {
         self
     }
 
-    /// Sets a variable of the child's environment; the rest is inherited.
+    /// Sets a variable of the child's environment, which is otherwise that of [`clean_command`].
     #[must_use]
     pub fn env(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
-        self.environment.push((name.into(), Some(value.into())));
-        self
-    }
-
-    /// Removes a variable from the child's environment.
-    #[must_use]
-    pub fn without_env(mut self, name: impl Into<String>) -> Self {
-        self.environment.push((name.into(), None));
+        self.environment.push((name.into(), value.into()));
         self
     }
 
     fn guard(&self) -> Command {
-        let mut guard = Command::new("/bin/sh");
+        let home = self.log.parent().expect("a log file is in a directory");
+        let mut guard = clean_command("/bin/sh", home).into_std();
         guard
             .args(["-c", GUARD, "guard"])
             .arg(&self.log)
             .arg(&self.program)
-            .args(&self.arguments);
+            .args(&self.arguments)
+            .envs(self.environment.iter().cloned());
         guard
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .process_group(0);
-        for (name, value) in &self.environment {
-            match value {
-                Some(value) => guard.env(name, value),
-                None => guard.env_remove(name),
-            };
-        }
         guard
     }
 }

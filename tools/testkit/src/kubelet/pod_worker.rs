@@ -18,6 +18,7 @@ use super::pod_command::{Place, PodCommand};
 use super::probe::run_probe;
 use super::status::{Container, Object, Status};
 use super::{Order, Shared};
+use crate::environment::clean_command;
 use crate::process::{Process, ProcessSpec, Signal};
 use crate::recorder::{Callee, RecordedPort};
 
@@ -274,7 +275,7 @@ impl PodWorker {
         let grace = self.shared.grace_of(&self.object.uid).unwrap_or(30);
         let end = Instant::now() + Duration::from_secs(grace);
         if let Some((program, arguments)) = pod_command.pre_stop.as_ref().and_then(|command| command.split_first()) {
-            let mut hook = tokio::process::Command::new(program);
+            let mut hook = clean_command(program, &self.shared.root);
             hook.args(arguments).envs(&pod_command.environment).kill_on_drop(true);
             // A failed hook does not prevent the deletion.
             let _ = timeout(end - Instant::now(), hook.output()).await;

@@ -6,9 +6,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
 
 use super::{ControlPlane, PlaneError};
+use crate::environment::clean_command;
 use crate::wait::eventually;
 
 /// The result of running a command-line program.
@@ -42,12 +42,9 @@ impl ControlPlane {
     }
 
     async fn run_kubectl(&self, arguments: &[&str], input: &str) -> io::Result<Output> {
-        let mut command = Command::new(&self.kubectl);
+        let mut command = clean_command(&self.kubectl, self.directory());
         command.args(arguments).kill_on_drop(true);
-        // Keep kubectl's discovery cache out of the home directory, where real clusters share it.
-        command
-            .env("KUBECONFIG", self.kubeconfig_path())
-            .env("KUBECACHEDIR", self.scratch.path().join("kubectl-cache"));
+        command.env("KUBECONFIG", self.kubeconfig_path());
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -39,14 +39,13 @@ async fn process_logs_the_output_of_its_child_and_returns_its_exit_status() {
 }
 
 #[tokio::test]
-async fn the_environment_of_the_child_can_be_set_and_cleared() {
+async fn child_has_its_own_variables_and_home_and_inherits_no_settings() {
+    assert!(std::env::var_os("CARGO_MANIFEST_DIR").is_some());
     let directory = TempDir::new().unwrap();
-    let spec = shell(&directory, r#"echo "$GIVEN:${HOME-none}""#)
-        .env("GIVEN", "a b")
-        .without_env("HOME");
+    let spec = shell(&directory, r#"echo "$GIVEN:${CARGO_MANIFEST_DIR-none}:$HOME""#).env("GIVEN", "a b");
     let process = Process::spawn(&spec).unwrap();
     process.wait_exit(SOON).await.unwrap();
-    assert_eq!(process.log_tail(1), "a b:none");
+    assert_eq!(process.log_tail(1), format!("a b:none:{}", directory.path().display()));
 }
 
 #[tokio::test]
