@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 
+use autoscaler_testkit::http::client_without_timeout;
 use axum::Router;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
@@ -30,7 +31,7 @@ impl TimeMachine {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
         let upstream = Upstream {
-            client: reqwest::Client::new(),
+            client: client_without_timeout(),
             address: upstream,
         };
         let router = Router::new()

@@ -10,6 +10,7 @@ mod traps;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::kubelet::sets::{Secrets, SetOptions, rabbitmq};
 use autoscaler_testkit::rabbitmq::Rabbitmq;
 use autoscaler_testkit::recorder::Call;
@@ -46,7 +47,7 @@ impl MemberCluster {
     /// Waits until every node lists exactly the first `count` nodes, all of them running.
     async fn wait_nodes(&self, count: u32) {
         self.wait_pods(count).await;
-        let client = reqwest::Client::new();
+        let client = client_without_timeout();
         let pods: BTreeSet<String> = (0..count).map(|ordinal| format!("broker-{ordinal}")).collect();
         for pod in &pods {
             eventually(&format!("{pod} lists the pods"), TIMEOUT, || async {

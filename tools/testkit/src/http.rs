@@ -1,33 +1,36 @@
-//! The HTTP client that this crate uses for readiness probes and PromQL.
+//! The HTTP clients of this crate and of the tests. They ignore the user's proxy variables.
 //!
 //! Connections are not pooled, except in a process with a single runtime. A pooled connection would belong to one
 //! test's runtime and be dead in the next test.
 
 use std::time::Duration;
 
-use reqwest::{Certificate, Client, RequestBuilder};
+use reqwest::{Certificate, Client, ClientBuilder, RequestBuilder};
 
 /// The request timeout. A loopback server either responds quickly or is not ready.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns a client that trusts only the CA `authority` (DER). Without a CA it supports only plain HTTP.
 pub(crate) fn client(authority: Option<&[u8]>) -> Client {
-    with_pool_size(0, authority)
+    build(Client::builder().pool_max_idle_per_host(0).timeout(TIMEOUT), authority)
 }
 
 /// Returns a plain HTTP client that pools connections, for a process with a single runtime.
 pub fn pooled_client() -> Client {
-    with_pool_size(usize::MAX, None)
+    build(Client::builder().timeout(TIMEOUT), None)
 }
 
-fn with_pool_size(idle: usize, authority: Option<&[u8]>) -> Client {
+/// Returns a [`pooled_client`] for requests that may take long.
+pub fn client_without_timeout() -> Client {
+    build(Client::builder(), None)
+}
+
+fn build(builder: ClientBuilder, authority: Option<&[u8]>) -> Client {
     install_crypto_provider();
     let authority = authority.map(|der| Certificate::from_der(der).expect("the authority was generated here"));
-    Client::builder()
+    builder
         .tls_certs_only(authority)
         .no_proxy()
-        .pool_max_idle_per_host(idle)
-        .timeout(TIMEOUT)
         .build()
         .expect("a client without system certificates can always be built")
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
+use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusError, PrometheusOptions};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
@@ -145,8 +146,14 @@ async fn fault_proxy_is_transparent_until_a_fault_is_injected() {
     let proxy = FaultProxy::start(prometheus.address());
     let ask = async || {
         let url = format!("{}/api/v1/query?query=vector(42)", proxy.url());
-        autoscaler_testkit::install_crypto_provider();
-        let text = reqwest::get(url).await.unwrap().text().await.unwrap();
+        let text = client_without_timeout()
+            .get(url)
+            .send()
+            .await
+            .unwrap()
+            .text()
+            .await
+            .unwrap();
         serde_json::from_str::<Value>(&text).map_err(|_| text)
     };
     let answer = ask().await.unwrap();

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use autoscaler_testkit::elasticsearch::Server;
-use autoscaler_testkit::http::answer;
+use autoscaler_testkit::http::{answer, client_without_timeout};
 use autoscaler_testkit::kubelet::sets::{SetOptions, elasticsearch};
 use autoscaler_testkit::wait::eventually_slowly;
 use reqwest::Method;
@@ -35,7 +35,7 @@ impl Search {
         let search = Self {
             cluster,
             server,
-            client: reqwest::Client::new(),
+            client: client_without_timeout(),
             written: RefCell::default(),
         };
         search.wait_health(nodes, "green").await;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use autoscaler_testkit::http::answer;
+use autoscaler_testkit::http::{answer, client_without_timeout};
 use autoscaler_testkit::mqtt::Client;
 use autoscaler_testkit::wait::{eventually, within};
 use futures::future::join_all;
@@ -24,7 +24,7 @@ pub(super) struct Contents<'a> {
 
 impl<'a> Contents<'a> {
     pub(super) fn new(cluster: &'a MemberCluster) -> Self {
-        let client = reqwest::Client::new();
+        let client = client_without_timeout();
         Self { cluster, client }
     }
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::kubelet::sets::{Secrets, SetOptions, rabbitmq};
 use autoscaler_testkit::ports;
 use autoscaler_testkit::process::{Process, ProcessSpec};
@@ -92,8 +93,7 @@ async fn sidecar_works_with_the_functions_of_rabbitmq_4_3() {
     let own = ports::free_address();
     let _running = start(&directory, &found, own);
 
-    autoscaler_testkit::install_crypto_provider();
-    let client = reqwest::Client::new();
+    let client = client_without_timeout();
     let call = async |method: Method, path: &str| -> Result<Value, String> {
         let request = client.request(method, format!("http://{own}{path}"));
         let sent = request.header("authorization", "Bearer of-a-test").send().await;

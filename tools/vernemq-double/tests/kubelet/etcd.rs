@@ -1,6 +1,7 @@
 //! Tests the test kubelet with pods that run real etcd.
 
 use autoscaler_testkit::binaries::{Program, Versions};
+use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -24,8 +25,7 @@ async fn three_etcd_pods_form_a_cluster_and_keep_written_keys() {
     }
     let ask = async |pod: &str, what: &str, body: Value| -> Result<Value, String> {
         let address = node.kubelet.address(&node.namespace, pod).ok_or("no address")?;
-        autoscaler_testkit::install_crypto_provider();
-        let request = reqwest::Client::new()
+        let request = client_without_timeout()
             .post(format!("http://{address}:2379/v3/{what}"))
             .json(&body);
         let answer = request.send().await.map_err(|error| error.to_string())?;

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use autoscaler_core::membership::{Effect, World};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::hosts::new_address;
+use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use model::{Action, Cluster, HARD, SOFT};
@@ -96,8 +97,7 @@ impl Etcds {
 }
 
 async fn ask(address: Ipv4Addr, what: &str, body: Value) -> Result<Value, String> {
-    autoscaler_testkit::install_crypto_provider();
-    let request = reqwest::Client::new()
+    let request = client_without_timeout()
         .post(format!("http://{address}:2379/v3/{what}"))
         .json(&body);
     let answer = request.send().await.and_then(reqwest::Response::error_for_status);
