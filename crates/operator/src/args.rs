@@ -259,6 +259,16 @@ fn one_namespace(text: &str) -> Result<String, String> {
 }
 
 #[cfg(test)]
+impl Args {
+    /// Parses a command line, and ignores the environment of the user who runs the tests.
+    pub(crate) fn from_flags<'a>(words: impl IntoIterator<Item = &'a str>) -> Result<Self, clap::Error> {
+        use clap::{CommandFactory, FromArgMatches};
+        let command = Self::command().mut_args(|flag| flag.env(None));
+        Self::from_arg_matches(&command.try_get_matches_from(words)?)
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use clap::CommandFactory;
 
@@ -378,9 +388,9 @@ mod tests {
 
     #[test]
     fn durations_accept_fractions_but_not_negative_values_or_nan() {
-        let args = Args::parse_from(["x", "--min-interval", "0.5"]);
+        let args = Args::from_flags(["x", "--min-interval", "0.5"]).unwrap();
         assert_eq!(args.min_interval, Duration::from_millis(500));
-        assert!(Args::try_parse_from(["x", "--min-interval", "-1"]).is_err());
-        assert!(Args::try_parse_from(["x", "--query-timeout", "NaN"]).is_err());
+        assert!(Args::from_flags(["x", "--min-interval", "-1"]).is_err());
+        assert!(Args::from_flags(["x", "--query-timeout", "NaN"]).is_err());
     }
 }

@@ -60,7 +60,7 @@ impl ScriptedServer {
             }),
             sources: Arc::new(
                 Sources::open(
-                    Arc::new(clap::Parser::parse_from(["operator"])),
+                    Arc::new(crate::args::Args::from_flags(["operator"]).unwrap()),
                     Metrics::new(&Clock::start()).0,
                 )
                 .unwrap(),

@@ -1,7 +1,6 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use clap::Parser;
 use proptest::prelude::*;
 use rstest::rstest;
 use tempfile::TempDir;
@@ -28,12 +27,13 @@ fn open(content: impl AsRef<[u8]>) -> Result<(Sources, TempDir), String> {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("sources.yaml");
     fs::write(&file, content).unwrap();
-    let args = Args::parse_from([
+    let args = Args::from_flags([
         "x",
         "--prometheus-url=http://127.0.0.1:3",
         "--sources",
         file.to_str().unwrap(),
-    ]);
+    ])
+    .unwrap();
     let sources = Sources::open(Arc::new(args), Metrics::new(&Clock::start()).0);
     Ok((
         sources.map_err(|error| error.to_string().replace(file.to_str().unwrap(), "FILE"))?,
