@@ -32,6 +32,7 @@ mod overload;
 mod pace;
 mod per_pod;
 mod plugin;
+mod proxy;
 mod queue;
 mod rbac;
 mod reaction;

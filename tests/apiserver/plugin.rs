@@ -41,7 +41,7 @@ fn without_cluster(program: impl AsRef<OsStr>) -> Command {
     clean_command(program, env!("CARGO_TARGET_TMPDIR"))
 }
 
-fn plugin() -> PathBuf {
+pub(crate) fn plugin() -> PathBuf {
     std::env::var_os("TESTED_PLUGIN").map_or_else(|| operator_binary().with_file_name("kubectl-mas"), PathBuf::from)
 }
 

@@ -204,9 +204,9 @@ impl Cluster {
 
     /// Returns the namespace for manifests that have none. Falls back to `default` without a kubeconfig, because
     /// reading files needs no cluster.
-    pub(crate) async fn namespace(&self) -> Result<String> {
+    pub(crate) fn namespace(&self) -> Result<String> {
         let is_explicit = self.flags.context.is_some() || self.flags.kubeconfig.is_some();
-        match (self.given_namespace(), self.flags.config().await) {
+        match (self.given_namespace(), self.flags.config()) {
             (Some(namespace), _) => Ok(namespace.to_owned()),
             (None, Ok(config)) => Ok(config.default_namespace),
             (None, Err(error)) if is_explicit => Err(error),
@@ -238,8 +238,11 @@ impl Cluster {
 
     async fn connection(&self) -> Result<&Connection> {
         let connect = async || {
-            let config = self.flags.config().await?;
-            let server = config.cluster_url.to_string().trim_end_matches('/').to_owned();
+            let config = self.flags.config()?;
+            let mut server = config.cluster_url.to_string().trim_end_matches('/').to_owned();
+            if let Some(proxy) = config.proxy_url.as_ref().and_then(http::Uri::host) {
+                server = format!("{server} (through the proxy {proxy})");
+            }
             let client = connect::client(config)?;
             Ok(Connection { client, server })
         };

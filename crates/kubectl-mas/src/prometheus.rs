@@ -145,7 +145,10 @@ fn base_config(url: &str) -> SourceConfig {
         max_answer_bytes: MAX_RESPONSE_BYTES,
         connect_timeout: Duration::from_secs(10),
         query_timeout: Duration::from_mins(1),
-        uses_proxy_variables: true,
+        // reqwest alone would ignore entries of `NO_PROXY` such as `*.example.com` and `example.com:9090`.
+        uses_proxy_variables: !url
+            .parse()
+            .is_ok_and(|url| autoscaler_kubeconfig::proxy::is_exempt(&url)),
         ..SourceConfig::new(url)
     }
 }

@@ -111,7 +111,7 @@ impl Selection {
             let kinds = [&AUTOSCALERS[..], &["Deployment", "StatefulSet"]].concat();
             return cluster.manifests(self.all_namespaces, &kinds, warnings).await;
         }
-        let namespace = cluster.namespace().await?;
+        let namespace = cluster.namespace()?;
         let mut manifests = Vec::new();
         for (file, text) in self.texts(warnings)? {
             manifests.extend(manifest::parse(&file, &text, &namespace, broken));

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use autoscaler_kubeconfig::proxy;
 use kube::client::{Body, ConfigExt};
-use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::config::Kubeconfig;
 use kube::{Client, Config};
 use tower::Layer;
 
@@ -36,11 +37,10 @@ pub(super) struct Flags {
 }
 
 impl Flags {
-    pub(super) async fn config(&self) -> Result<Config> {
+    pub(super) fn config(&self) -> Result<Config> {
         // kube repeats the cause in each error of the chain, so keep only the outermost.
         let mut config = self
             .read()
-            .await
             .map_err(|error| anyhow!("failed to read the kubeconfig: {error}"))?;
         if self.user.is_some() {
             config.auth_info.impersonate.clone_from(&self.user);
@@ -54,16 +54,20 @@ impl Flags {
         Ok(config)
     }
 
-    async fn read(&self) -> Result<Config> {
-        let options = KubeConfigOptions {
-            context: self.context.clone(),
-            ..KubeConfigOptions::default()
-        };
-        Ok(match self.listed_kubeconfig()? {
-            Some(config) => Config::from_custom_kubeconfig(config, &options).await?,
-            None if self.context.is_some() => Config::from_kubeconfig(&options).await?,
-            None => Config::infer().await?,
-        })
+    fn read(&self) -> Result<Config> {
+        let load = |kubeconfig| autoscaler_kubeconfig::load(&kubeconfig, self.context.as_deref());
+        if let Some(listed) = self.listed_kubeconfig()? {
+            return Ok(load(listed)?);
+        }
+        let default = Kubeconfig::read().and_then(load);
+        if default.is_err()
+            && self.context.is_none()
+            && let Ok(mut config) = Config::incluster()
+        {
+            config.proxy_url = proxy::from_environment(&config.cluster_url)?;
+            return Ok(config);
+        }
+        Ok(default?)
     }
 
     /// Reads the kubeconfig, if there is one.

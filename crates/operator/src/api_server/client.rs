@@ -4,10 +4,9 @@
 //! - It has no TCP keep-alive, so a connection that a firewall has dropped hangs until a timeout.
 //! - It retries for minutes, so a delayed write could arrive after the Lease was lost.
 //! - It logs every failure at error level.
-//!
-//! Proxy environment variables are ignored, because the operator only talks to the API server of its own cluster.
 
 mod observe;
+mod proxy;
 mod request;
 
 use std::path::Path;
@@ -18,7 +17,7 @@ use http::header::USER_AGENT;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use kube::client::{Body, ConfigExt};
-use kube::config::{InClusterError, KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::config::{InClusterError, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 use tower::{BoxError, ServiceBuilder};
 
@@ -65,10 +64,10 @@ pub enum ClientError {
 }
 
 /// Loads the API server's address and the credentials from a kubeconfig file, or else from the pod's service account.
-pub(crate) async fn config(kubeconfig: Option<&Path>) -> Result<Config, ClientError> {
+pub(crate) fn config(kubeconfig: Option<&Path>) -> Result<Config, ClientError> {
     let mut config = match kubeconfig {
-        Some(path) => from_file(path)
-            .await
+        Some(path) => Kubeconfig::read_from(path)
+            .and_then(|file| autoscaler_kubeconfig::load(&file, None))
             .map_err(|error| ClientError::Kubeconfig(Box::new(error)))?,
         None => Config::incluster().map_err(ClientError::InCluster)?,
     };
@@ -76,15 +75,11 @@ pub(crate) async fn config(kubeconfig: Option<&Path>) -> Result<Config, ClientEr
     Ok(config)
 }
 
-async fn from_file(path: &Path) -> Result<Config, KubeconfigError> {
-    let kubeconfig = Kubeconfig::read_from(path)?;
-    Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await
-}
-
 /// Creates a client with its own connection pool.
 pub(crate) fn connect(config: &Config, clock: &Clock, metrics: &Metrics, queue: &Queue) -> Result<Client, ClientError> {
     let build = |error| ClientError::Build(Box::new(error));
-    let connector = config.rustls_https_connector_with_connector(tcp()).map_err(build)?;
+    let transport = proxy::connector(config, tcp()).map_err(build)?;
+    let connector = config.rustls_https_connector_with_connector(transport).map_err(build)?;
     let client = hyper_util::client::legacy::Builder::new(TokioExecutor::new())
         .pool_timer(TokioTimer::new())
         .pool_idle_timeout(POOL_IDLE_TIMEOUT)

@@ -72,7 +72,7 @@ pub async fn run(args: Args) -> Result<(), RunError> {
     cancel_on_signals(shutdown.clone()).map_err(RunError::Signals)?;
     let (metrics, registry) = Metrics::new(&clock);
     let (health, ready) = (Checks::default(), Checks::default());
-    let config = client::config(args.kubeconfig.as_deref()).await?;
+    let config = client::config(args.kubeconfig.as_deref())?;
     let fence = Fence::closed(clock.clone());
     let args = Arc::new(args);
     let guard = ApiGuard::new(args.api_timeout, fence.clone());
