@@ -4,10 +4,16 @@ Objects keep their names whatever the release is called. config/guard knows the 
 installation for the whole cluster must fail instead of scaling everything twice.
 */}}
 
+{{/* (list $ PATH): renders a file of the chart with LF line endings, because templates split it at "\n---\n". */}}
+{{- define "metric-autoscaler.file" -}}
+{{- $missing := printf "the chart cannot read %s, because this copy lacks the symbolic links in config/chart: clone with `git clone -c core.symlinks=true`, or install with `kubectl apply -k config/default`" (last .) -}}
+{{ (first .).Files.Get (last .) | required $missing | replace "\r\n" "\n" }}
+{{- end -}}
+
 {{/* (list $ "rbac/lease"): renders a file of config/ with the namespaces of this release. */}}
 {{- define "metric-autoscaler.config" -}}
 {{- $ := first . -}}
-{{- $text := $.Files.Get (printf "config/%s.yaml" (last .)) | required (printf "config/%s.yaml is missing" (last .)) -}}
+{{- $text := include "metric-autoscaler.file" (list $ (printf "config/%s.yaml" (last .))) -}}
 {{- range $shipped, $own := dict "metric-autoscaler" $.Release.Namespace "monitoring" $.Values.monitoring.namespace -}}
   {{- $text = regexReplaceAll (printf `(namespace|metadata\.name): %s` $shipped) $text (printf "$1: %q" $own) -}}
 {{- end -}}
@@ -36,6 +42,6 @@ not fail every upgrade. Without a cluster, as in `helm template`, it lists all. 
 {{/* Renders a map in the format of the operator's variables: NAME=VALUE, one on each line. */}}
 {{- define "metric-autoscaler.pairs" -}}
 {{- range $name, $value := . -}}
-{{ $name }}={{ include "metric-autoscaler.text" $value }}
-{{ end -}}
+{{ $name }}={{ include "metric-autoscaler.text" $value }}{{ "\n" }}
+{{- end -}}
 {{- end -}}

@@ -14,7 +14,7 @@
 {{- end }}
 {{- $dashboard := dict "apiVersion" "v1" "kind" "ConfigMap"
   "metadata" (dict "name" "metric-autoscaler-dashboard" "namespace" $.Release.Namespace "labels" (dict "grafana_dashboard" "1"))
-  "data" (dict "metric-autoscaler.json" ($.Files.Get "config/monitoring/dashboard.json")) }}
+  "data" (dict "metric-autoscaler.json" (include "metric-autoscaler.file" (list $ "config/monitoring/dashboard.json"))) }}
 {{- range list $monitor $alerts $dashboard }}
 {{- $_ := mergeOverwrite .metadata.labels ($.Values.monitoring.labels | default dict) }}
 ---

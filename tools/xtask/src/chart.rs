@@ -1,6 +1,8 @@
 //! Checks that the Helm chart and `config/` install the same objects, as rendered by the real helm and kubectl.
+//! Neither command contacts a cluster.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 
@@ -47,9 +49,49 @@ pub(crate) fn differences(root: &Path) -> Result<Vec<String>> {
     Ok(diffs)
 }
 
+/// Checks the chart as git may check it out on Windows. With CRLF, it must render the same objects. Without symbolic
+/// links, it must fail with that cause.
+pub(crate) fn windows_violations(root: &Path) -> Result<Vec<String>> {
+    let checkout = tempfile::tempdir()?;
+    let chart = checkout.path().join("config/chart");
+    copy_with_crlf(&root.join("config/chart"), &chart)?;
+    let mut found = Vec::new();
+    for (_, flags) in SAME {
+        // Two headers make a value of several lines.
+        let command = format!("{TEMPLATE} {flags} --set=prometheus.headers.A=a,prometheus.headers.B=b");
+        if render(checkout.path(), &command)? != render(root, &command)? {
+            found.push(format!("with CRLF line endings, this renders other objects: {command}"));
+        }
+    }
+
+    fs::remove_dir_all(chart.join("config"))?;
+    let names_links = |error: anyhow::Error| error.to_string().contains("lacks the symbolic links");
+    if !render(checkout.path(), TEMPLATE).is_err_and(names_links) {
+        found.push("without its symbolic links, the chart does not fail with that cause".to_owned());
+    }
+    Ok(found)
+}
+
+/// Copies a file or a directory, and follows symbolic links.
+fn copy_with_crlf(from: &Path, to: &Path) -> Result<()> {
+    if from.is_file() {
+        return Ok(fs::write(to, fs::read_to_string(from)?.replace('\n', "\r\n"))?);
+    }
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let name = entry?.file_name();
+        copy_with_crlf(&from.join(&name), &to.join(&name))?;
+    }
+    Ok(())
+}
+
 fn render(root: &Path, command: &str) -> Result<Vec<Value>> {
     let words: Vec<&str> = command.split(' ').collect();
-    let output = Command::new(words[0]).args(&words[1..]).current_dir(root).output();
+    let output = Command::new(words[0])
+        .args(&words[1..])
+        .env("KUBERC", "off")
+        .current_dir(root)
+        .output();
     let output = output.with_context(|| format!("failed to run {command}"))?;
     ensure!(
         output.status.success(),

@@ -66,6 +66,7 @@ fn check(root: &Path) -> Result<ExitCode> {
         layers::violations(root)?,
         cycles::violations(root)?,
         chart::differences(root)?,
+        chart::windows_violations(root)?,
         docs::violations(root)?,
     ]
     .concat();
