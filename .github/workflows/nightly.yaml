@@ -20,6 +20,9 @@ jobs:
       run: |
         sudo rm -rf /usr/local/lib/android /usr/share/dotnet
         sudo apt-get remove --yes containerd.io
+    - name: Choose the seed of the property tests
+      # A re-run keeps the ID, and so repeats a failure.
+      run: echo "PROPTEST_RNG_SEED=$GITHUB_RUN_ID" | tee --append "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
     - name: Test
       # The nodes need root.
       run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make test-all

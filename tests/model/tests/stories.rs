@@ -6,7 +6,7 @@ use model::{
 };
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
-use proptest::test_runner::{RngSeed, TestRunner};
+use proptest::test_runner::TestRunner;
 
 /// An initial cluster, and one random number per step that selects one of the possible actions.
 #[derive(Debug, Clone)]
@@ -96,8 +96,6 @@ fn short_or_long<T>(short: T, long: T) -> T {
 proptest! {
     #![proptest_config(ProptestConfig {
         failure_persistence: None,
-        // The short run is deterministic. Only the long run explores new traces.
-        rng_seed: short_or_long(RngSeed::Fixed(1), RngSeed::Random),
         ..ProptestConfig::with_cases(short_or_long(1_000, 100_000))
     })]
     #[test]
