@@ -1,5 +1,8 @@
 //! GitOps tools that own `spec.replicas` by server-side apply.
 
+use std::fs;
+
+use acceptance::docs::{marked, spec_of};
 use serde_json::{Value, json};
 
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
@@ -41,6 +44,24 @@ async fn operator_does_not_scale_while_a_gitops_tool_applies_the_replica_count()
     apply_as_argocd(&env, &manifest(&env, "")).await;
     env.wait_evaluations(2).await;
     assert_eq!(env.replicas("Deployment", "web").await, 5);
+}
+
+/// kubectl stands in for Flux, which passes `spec.patches` to Kustomize, and applies the result on the server.
+#[tokio::test]
+async fn deployment_that_is_created_with_the_guides_flux_patch_scales_without_a_manual_step() {
+    let env = TestEnv::new("flux").await;
+    let mut kustomization = spec_of(&marked("flux-patch"), &env.namespace);
+    kustomization["resources"] = json!(["web.yaml"]);
+    fs::write(env.directory.join("kustomization.yaml"), kustomization.to_string()).unwrap();
+    fs::write(env.directory.join("web.yaml"), manifest(&env, "  replicas: 2\n")).unwrap();
+    let apply = "kubectl apply --server-side --force-conflicts --field-manager=kustomize-controller -k . \
+        -o jsonpath={.spec.replicas}";
+    env.shell(apply).await;
+    env.set_load(500.0).await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 5).await;
+    assert_eq!(env.shell(apply).await, "5");
 }
 
 /// With `spec.ignore`, Flux applies the replica count that it finds in the cluster.
