@@ -19,7 +19,7 @@ WITH_SERVERS := $(CARGO) build --locked --quiet --package servers && $(PROGRAMS)
 # Runs the tests of tests/apiserver that the following arguments select, including the ignored ones.
 SUITE := $(CARGO) test --locked --workspace --test apiserver -- --include-ignored
 # Relative to this file, because `make previous` runs it in the directory of another version.
-CI_DIR := $(dir $(firstword $(MAKEFILE_LIST))).ci
+MAKE_DIR := $(dir $(firstword $(MAKEFILE_LIST)))tools/make
 # Tools and servers that are downloaded or built once per machine.
 CACHE := $(abspath $(or $(METRICAUTOSCALER_CACHE),$(if $(XDG_CACHE_HOME),$(XDG_CACHE_HOME)/metricautoscaler),$(HOME)/.cache/metricautoscaler))
 
@@ -50,7 +50,7 @@ packages = missing=; for program in $(1); do command -v $$program >/dev/null || 
 
 .PHONY: toolchain prerequisites
 toolchain prerequisites:
-	@CARGO=$(firstword $(CARGO)) $(CI_DIR)/prerequisites $@
+	@CARGO=$(firstword $(CARGO)) $(MAKE_DIR)/prerequisites $@
 
 ##@ Start here (Linux; no cluster is needed)
 
@@ -69,4 +69,4 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z][a-z-]*:.*## / { printf "  %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # In the order in which `make help` lists their targets.
-include $(addprefix $(CI_DIR)/,deploy.mk checks.mk suites.mk image.mk release.mk)
+include $(addprefix $(MAKE_DIR)/,deploy.mk checks.mk suites.mk image.mk release.mk)

@@ -1,7 +1,7 @@
 //! Upgrades from the previous release, and rolls back. Only the load causes scaling, and each leader continues from the
 //! other version's state.
 //!
-//! The previous release is the commit that `.ci/image.mk` names, built and installed from its own files.
+//! The previous release is the commit that `tools/make/image.mk` names, built and installed from its own files.
 
 use autoscaler_testkit::wait::eventually;
 

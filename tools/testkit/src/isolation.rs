@@ -138,8 +138,8 @@ pub fn run(command: &[String]) -> Result<ExitCode, IsolationError> {
     Ok(ExitCode::from(u8::try_from(code).unwrap_or(1)))
 }
 
-/// Panics unless `.ci/own-network` has started this process. Call it before starting a server that listens on all
-/// interfaces.
+/// Panics unless `tools/make/own-network` has started this process. Call it before starting a server that listens on
+/// all interfaces.
 pub(crate) fn require_own_network(server: &str) {
     assert!(
         env::var_os("TESTKIT_OWN_NETWORK").is_some(),

@@ -13,7 +13,8 @@ fmt-check: toolchain ## Check the format
 .PHONY: lint
 lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run actionlint on the workflows, shellcheck and ruff on the scripts, and clippy; warnings are errors
 	@$(WITH_TOOLS) actionlint
-	@$(WITH_TOOLS) shellcheck .ci/{own-network,pack-plugin,prerequisites,run,rust-stand-in,zig-cc} tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
+	@$(WITH_TOOLS) shellcheck .ci/run $(MAKE_DIR)/{own-network,pack-plugin,prerequisites,rust-stand-in,zig-cc} \
+		tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
 	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools/queues
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
@@ -64,7 +65,7 @@ $(ZIG):
 	@rm -rf $@.new && pip3 install --quiet --target $@.new ziglang==$(ZIG_VERSION) && mv $@.new $@
 
 # $(call check-for,RUST_TARGET,ZIG_TARGET)
-check-for = rustup --quiet target add $(1) && ZIG=$(ZIG)/ziglang/zig ZIG_TARGET=$(2) TARGET_CC=$(abspath $(CI_DIR))/zig-cc TARGET_AR=ar \
+check-for = rustup --quiet target add $(1) && ZIG=$(ZIG)/ziglang/zig ZIG_TARGET=$(2) TARGET_CC=$(abspath $(MAKE_DIR))/zig-cc TARGET_AR=ar \
 	$(CARGO) check --locked --target $(1)
 
 .PHONY: check-other-systems

@@ -20,7 +20,7 @@ STATIC_BINARY = $(BUILT)/$(RUST_TARGET)/release/$(STATIC_PACKAGE)
 # Keeps build paths out of the binary, so that one commit always gives the same digest.
 REMAP = --remap-path-prefix=$(abspath $(BUILT))=/target --remap-path-prefix=$(or $(CARGO_HOME),$(HOME)/.cargo)=/cargo
 
-$(BUILT)/no_randomness.so: $(CI_DIR)/no_randomness.c
+$(BUILT)/no_randomness.so: $(MAKE_DIR)/no_randomness.c
 	@mkdir -p $(BUILT)
 	@cc -shared -fPIC -o $@ $<
 
@@ -64,7 +64,7 @@ dockerfile-image test-dockerfile: BUILDAH = buildah --storage-driver overlay --r
 $(STAND_IN)/built:
 	@$(call packages,buildah debootstrap,buildah debootstrap)
 	@container=$$($(BUILDAH) from scratch); \
-	$(CI_DIR)/rust-stand-in $$($(BUILDAH) mount $$container); \
+	$(MAKE_DIR)/rust-stand-in $$($(BUILDAH) mount $$container); \
 	$(BUILDAH) config --env RUSTUP_HOME=/usr/local/rustup --env CARGO_HOME=/usr/local/cargo \
 		--env PATH=/usr/local/cargo/bin:/usr/sbin:/usr/bin $$container; \
 	$(BUILDAH) commit --quiet --rm $$container localhost/rust-stand-in

@@ -99,7 +99,7 @@ test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and 
 test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts and Helm (Linux, micromamba; FILTER=integrations::keda)
 	@$(call packages,ip,iproute2)
 	@$(PROGRAMS)/testkit binaries --integrations
-	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = ["$(abspath $(CI_DIR))/own-network"]' \
+	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = ["$(abspath $(MAKE_DIR))/own-network"]' \
 		-- --include-ignored --nocapture --test-threads 3 $(or $(FILTER),integrations::)
 
 .PHONY: test-crash-walk
@@ -205,7 +205,7 @@ RESULTS := $(BUILT)/bench
 bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; 40 minutes plus the builds)
 	@$(call packages,ip,iproute2)
 	@$(PROGRAMS)/bench programs
-	$(CI_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)
+	$(MAKE_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)
 ifeq ($(RUNS),)
 	$(CARGO) bench --locked --package autoscaler-core --bench decide | tee $(RESULTS)/decide.txt
 	$(PROGRAMS)/bench page $(RESULTS)

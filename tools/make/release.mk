@@ -35,7 +35,7 @@ release: release-index release-chart release-plugin sbom tool-kubectl ## Build t
 	@test -s $(WORK)/changes || { echo "CHANGELOG.md has nothing for $(VERSION)" >&2; exit 1; }
 	@sed -e '/^<!-- $(if $(REGISTRY),local,published) -->/,/^<!-- end -->/d' $(if $(GITHUB_REPOSITORY),,-e '/^<!-- signed -->/,/^<!-- end -->/d') \
 		-e '/^<!--/d; s|@VERSION@|$(VERSION)|g; s|@REGISTRY@|$(REGISTRY)|g; s|@HOME@|$(GITHUB_REPOSITORY)|g' \
-		-e "s|@DIGEST@|$(DIGEST)|g; s|@ARCHITECTURES@|$$(cat $(WORK)/architectures)|" .ci/release-notes.md | cat - $(WORK)/changes >dist/notes.md
+		-e "s|@DIGEST@|$(DIGEST)|g; s|@ARCHITECTURES@|$$(cat $(WORK)/architectures)|" $(MAKE_DIR)/release-notes.md | cat - $(WORK)/changes >dist/notes.md
 	@cd dist && rm -f checksums.sigstore.json && sha256sum $(RELEASED) >checksums.txt
 	@echo "dist/ has the release $(VERSION); its index has $$(cat $(WORK)/architectures). Begin with dist/notes.md."
 
@@ -83,7 +83,7 @@ ifneq ($(PLUGIN),)
 		$(MAKE) --no-print-directory static STATIC_PACKAGE=$(PLUGIN) RUST_TARGET=$(MACHINE_$(architecture))-unknown-linux-musl; \
 		install -D $(BUILT)/$(MACHINE_$(architecture))-unknown-linux-musl/release/$(PLUGIN) $(WORK)/plugin/linux_$(architecture)/$(PLUGIN); fi;)
 	@$(if $(OTHER_PLUGINS),cp --recursive $(OTHER_PLUGINS)/*_* $(WORK)/plugin)
-	@.ci/pack-plugin $(WORK)/plugin $(VERSION) $(TIMESTAMP) $(GITHUB_REPOSITORY)
+	@$(MAKE_DIR)/pack-plugin $(WORK)/plugin $(VERSION) $(TIMESTAMP) $(GITHUB_REPOSITORY)
 endif
 
 .PHONY: test-release
