@@ -13,7 +13,7 @@ EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
 	$(MAKE) --no-print-directory --keep-going $$suite || code=1; echo "make $$suite took $$((SECONDS - began)) s"; done; return $$code; }
 
 .PHONY: test-ci
-test-ci: ## The checks and suites that CI runs on every push (about 40 minutes on a fresh machine)
+test-ci: ## The checks and suites that CI runs on every push
 	@$(call packages,curl,curl)
 	@$(EACH); each fmt-check deny verify lint test test-extended test-isolation test-shared test-side-by-side test-membership test-oldest
 
