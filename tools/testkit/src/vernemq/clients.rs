@@ -18,10 +18,15 @@ pub fn raise_file_limit() -> io::Result<()> {
     Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
+/// Returns a client's topic. A client ID may contain `+`, which is a wildcard in a topic.
+fn topic(client: &str) -> String {
+    client.replace('+', "%2B")
+}
+
 /// Connects a client, and subscribes it.
 pub async fn subscribe(broker: Ipv4Addr, client: &str) -> io::Result<Client> {
     let mut connection = Client::connect(broker, client, false).await?;
-    connection.subscribe(client).await?;
+    connection.subscribe(&topic(client)).await?;
     Ok(connection)
 }
 
@@ -29,7 +34,7 @@ pub async fn subscribe(broker: Ipv4Addr, client: &str) -> io::Result<Client> {
 pub async fn publish(broker: Ipv4Addr, client: &str, messages: &[String]) -> io::Result<()> {
     let mut publisher = Client::connect(broker, &format!("to-{client}"), true).await?;
     for message in messages {
-        publisher.publish(client, message).await?;
+        publisher.publish(&topic(client), message).await?;
     }
     publisher.disconnect().await
 }
