@@ -181,7 +181,7 @@ impl Args {
             given.any(|argument| argument.split('=').next() == Some(flag))
         };
         let value = |flag: &Arg| Some(bare(&variable(flag.get_env()?)?)).filter(|value| !value.is_empty());
-        let is_blank = |flag: &Arg| flag.get_env().and_then(&variable).is_some() && value(flag).is_none();
+        let is_blank = |flag: &Arg| flag.get_env().and_then(std::env::var_os).is_some() && value(flag).is_none();
         // Clap would keep the whitespace and quotes around a variable's value. So the values are cleaned here, and
         // passed to clap as flags. Clap still reads the variables, in order to show them in `--help`.
         let command = Self::command().mut_args(|flag| {
