@@ -1,6 +1,6 @@
 //! Connects evaluations with the membership checks of `spec.membership`. No other module uses both.
 
-use std::pin::pin;
+use std::pin::{Pin, pin};
 
 use autoscaler_api::Mode;
 use autoscaler_core::membership::Stop;
@@ -34,14 +34,14 @@ pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscal
 
 /// Awaits a metric query, and keeps running membership checks meanwhile. Otherwise a hanging source could delay the
 /// removal of a member that has left (M2, M19). If a check scaled the target, also returns the new replica count and
-/// the current time.
+/// the current time. The query is boxed, because this future would otherwise reserve its size several times.
 ///
 /// Returns `None` if leadership ends first. A check that has begun is never cancelled, because it may be writing (M15).
 pub(crate) async fn poll_members_while<T>(
     context: &Context,
     autoscaler: &mut Autoscaler,
     stop: &CancellationToken,
-    response: impl Future<Output = T>,
+    response: Pin<Box<impl Future<Output = T>>>,
 ) -> Option<(T, Option<(Replicas, Timestamp)>)> {
     membership::resume(
         context,

@@ -65,7 +65,7 @@ pub(super) async fn read(
     mut seen: Box<Seen>,
     stop: &CancellationToken,
 ) -> Option<Box<Seen>> {
-    let read = read_all(context, &seen, autoscaler.memory.cap);
+    let read = Box::pin(read_all(context, &seen, autoscaler.memory.cap));
     let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
     (seen.observation.readings, seen.details, seen.cap_reading) = read;
     explain_empty_results(&mut seen, &mut autoscaler.had_value);
@@ -109,7 +109,8 @@ pub(super) async fn decide(
         decided = Decided::new(seen, autoscaler);
     }
     if decided.needs_probe() {
-        let (probed, resized) = poll_members_while(context, autoscaler, stop, probe_metrics(context, &decided)).await?;
+        let probe = Box::pin(probe_metrics(context, &decided));
+        let (probed, resized) = poll_members_while(context, autoscaler, stop, probe).await?;
         let seen = decided.probed(probed).resized(resized);
         decided = Decided::new(seen, autoscaler);
     }

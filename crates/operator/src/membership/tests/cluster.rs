@@ -159,7 +159,7 @@ impl TestCluster {
         stop: &CancellationToken,
         query: impl Future<Output = T>,
     ) -> Option<T> {
-        let polled = poll_members_while(&self.context, &mut self.autoscaler, stop, query).await;
+        let polled = poll_members_while(&self.context, &mut self.autoscaler, stop, Box::pin(query)).await;
         polled.map(|(result, _)| result)
     }
 
