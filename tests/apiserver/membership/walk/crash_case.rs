@@ -23,10 +23,11 @@ use super::super::profiles::shipped;
 use super::point::{END, Point, SOFT, effect, is_stored};
 use crate::test_env::Operator;
 
-/// Limits the number of concurrent cases. Cases mostly wait, so there are four slots per core.
+/// Limits the number of concurrent cases. Cases mostly wait, but more than three saturate a slow core, and the
+/// operator's requests then time out before they reach their point.
 static SLOTS: LazyLock<Semaphore> = LazyLock::new(|| {
     let cores = available_parallelism().map_or(1, usize::from);
-    Semaphore::new(4 * cores)
+    Semaphore::new(3 * cores)
 });
 
 /// A cluster of simulated brokers with its own fast profile, and a recording proxy in front of the API server.
