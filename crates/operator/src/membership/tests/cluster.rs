@@ -254,7 +254,7 @@ impl TestCluster {
         panic!("{cut:?} is never reached: {}", self.describe());
     }
 
-    /// Starts a pod's container anew, without clients. The pod is Ready from now on, even if it has not joined.
+    /// Restarts a pod's container, without clients. The pod is Ready from now on, even if it has not joined.
     pub(super) fn restart(&mut self, ordinal: u32) {
         self.started.insert(ordinal, self.context.clock.now());
         self.clients().evict(ordinal);
