@@ -166,7 +166,12 @@ pub(super) fn record_end(parts: &mut MembershipParts<'_>, operation: &Operation,
         RebalanceState::Joined(from, _) => *from,
         RebalanceState::Waiting => operation.from,
         // `supervise` has replaced every other state, unless the spec or the profile rules out a rebalance.
-        _ => return,
+        RebalanceState::Off
+        | RebalanceState::Unsupported
+        | RebalanceState::Pending(_)
+        | RebalanceState::Running(_)
+        | RebalanceState::Balanced(_)
+        | RebalanceState::Stopped(_) => return,
     };
     match operation.work {
         Work::Join(_) if ended == Ended::Done => *parts.rebalance = RebalanceState::Joined(before_joins, parts.began),
