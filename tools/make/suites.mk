@@ -65,6 +65,8 @@ extended-model: toolchain
 		$(foreach crate,autoscaler-core model,--config profile.dev.package.$(crate).opt-level=2) -- --ignored $(FILTER)
 
 extended-apiserver: test-programs
+	@# A Go build during the tests would take their processors.
+	@$(PROGRAMS)/testkit binaries extended
 	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
 		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
 
@@ -80,7 +82,7 @@ test-shared: binaries ## Run the tests that read third-party manifests and load 
 
 .PHONY: test-backends
 test-backends: binaries ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
-	@$(PROGRAMS)/testkit binaries --backends
+	@$(PROGRAMS)/testkit binaries backends
 	BACKENDS_FILTER='$(FILTER)' $(SUITE) --nocapture backends::
 
 .PHONY: test-membership
@@ -98,7 +100,7 @@ test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and 
 .PHONY: test-integrations
 test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts and Helm (Linux, micromamba; FILTER=integrations::keda)
 	@$(call packages,ip,iproute2)
-	@$(PROGRAMS)/testkit binaries --integrations
+	@$(PROGRAMS)/testkit binaries integrations
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = ["$(abspath $(MAKE_DIR))/own-network"]' \
 		-- --include-ignored --nocapture --test-threads 3 $(or $(FILTER),integrations::)
 
@@ -186,7 +188,7 @@ cluster: node-packages native-release node-binaries ## Open a shell whose kubect
 
 .PHONY: node-binaries
 node-binaries: binaries
-	@$(PROGRAMS)/testkit binaries --node
+	@$(PROGRAMS)/testkit binaries node
 
 NODE_PACKAGES := buildah busybox-static conntrack containerd containernetworking-plugins curl iproute2 iptables python3 runc
 

@@ -13,7 +13,7 @@ use autoscaler_testkit::metrics_api::RealMetrics;
 use autoscaler_testkit::node::{Cluster, Image, OPERATOR_IMAGE};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
-use clap::Parser;
+use clap::{Parser, ValueEnum};
 use tokio::sync::oneshot;
 
 /// The local control plane of the tests and the demo.
@@ -21,18 +21,7 @@ use tokio::sync::oneshot;
 #[command(name = "testkit")]
 enum Command {
     /// Find or build the programs that a suite needs beside the control plane, and print their paths.
-    #[command(arg_required_else_help = true)]
-    Binaries {
-        /// Include the programs of a real node.
-        #[arg(long)]
-        node: bool,
-        /// Include the monitoring backends.
-        #[arg(long)]
-        backends: bool,
-        /// Include KEDA, Flagger, Argo Rollouts and Valkey.
-        #[arg(long)]
-        integrations: bool,
-    },
+    Binaries { suite: Suite },
     /// Run a command in isolation, so that its processes, mounts, network and cgroups end with it. Requires root.
     Isolated {
         /// The command with its arguments.
@@ -53,13 +42,21 @@ enum Command {
     Up,
 }
 
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Suite {
+    /// prom-label-proxy.
+    Extended,
+    /// The programs of a real node.
+    Node,
+    /// The monitoring backends.
+    Backends,
+    /// KEDA, Flagger, Argo Rollouts and Valkey.
+    Integrations,
+}
+
 fn main() -> anyhow::Result<ExitCode> {
     match Command::parse() {
-        Command::Binaries {
-            node,
-            backends,
-            integrations,
-        } => binaries(node, backends, integrations)?,
+        Command::Binaries { suite } => binaries(suite)?,
         Command::Isolated { command } => return Ok(isolation::run(&command)?),
         Command::Nodes { image, command } => {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
@@ -72,19 +69,17 @@ fn main() -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn binaries(node: bool, backends: bool, integrations: bool) -> anyhow::Result<()> {
-    let mut programs = Vec::new();
-    if integrations {
-        programs.extend(Program::INTEGRATIONS);
-        println!("valkey {}", autoscaler_testkit::queues::servers()?.display());
-    }
-    if node {
-        programs.extend(Program::NODE);
-    }
-    if backends {
-        programs.extend(Program::BACKENDS);
-    }
-    Ok(Versions::default().print_paths(&programs)?)
+fn binaries(suite: Suite) -> anyhow::Result<()> {
+    let programs: &[Program] = match suite {
+        Suite::Extended => &[Program::PromLabelProxy],
+        Suite::Node => &Program::NODE,
+        Suite::Backends => &Program::BACKENDS,
+        Suite::Integrations => {
+            println!("valkey {}", autoscaler_testkit::queues::servers()?.display());
+            &Program::INTEGRATIONS
+        }
+    };
+    Ok(Versions::default().print_paths(programs)?)
 }
 
 /// A scrape config for every pod with a port whose name ends in `metrics`, including the operator.
