@@ -89,10 +89,12 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
 
     let operator = env.operator().await;
     let window = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
-    let fields = json!({"metrics": [metric(query)], "behavior": window, "intervalSeconds": 2});
+    // A probe must end within the interval, and takes longer with thousands of scrape targets.
+    let interval = if others_down > 1 { 6 } else { 2 };
+    let fields = json!({"metrics": [metric(query)], "behavior": window, "intervalSeconds": interval});
     env.create(&env.beta("StatefulSet", "web", fields)).await;
     let sent = || env.proxy.queries().iter().filter(|sent| *sent == query).count();
-    eventually("a window of evaluations", 3 * DEADLINE, || async { sent() > 20 }).await;
+    eventually("a window of evaluations", 4 * DEADLINE, || async { sent() > 20 }).await;
     drop(operator);
     let evaluations = f64::from(u32::try_from(sent()).unwrap());
     let of_probes = (samples_read(&env).await - before - of_query) / evaluations - of_query;
