@@ -81,23 +81,21 @@ async fn cluster_scoped_kind_is_reported_as_not_namespaced() {
 #[ignore = "slow: make test-extended"]
 async fn removed_scale_subresource_is_not_reported_as_a_missing_target() {
     let env = TestEnv::new("scale-lost").await;
-    env.rights_are_missing();
-    define(&env, "Moon", "Namespaced", with_scale()).await;
+    create_custom_target(&env, "Moon").await;
     env.set_load(300.0).await;
-    let moon =
-        "apiVersion: example.net/v1\nkind: Moon\nmetadata: {name: luna, namespace: NAMESPACE}\nspec: {replicas: 1}\n";
-    env.create(&moon.replace("NAMESPACE", &env.namespace)).await;
     let _operator = env.operator().await;
-    env.autoscale("luna", "Moon", "luna", "").await;
-    let message = env.wait_condition("luna", "Ready", "False", "Forbidden").await;
-    apply_suggested_role(&env, &message).await;
-    env.wait_wanted("Moon", "luna", 3).await;
+    env.autoscale("one", "Moon", "one", "").await;
+    env.wait_wanted("Moon", "one", 3).await;
 
     define(&env, "Moon", "Namespaced", json!({})).await;
-    // The next scale-up needs the scale subresource, which is now gone.
+    eventually("the scale subresource is gone", DEADLINE, || async {
+        env.api("Moon").get_scale("one").await.is_err()
+    })
+    .await;
+    // The next scale-up needs the scale subresource.
     env.set_load(500.0).await;
     let summary = env
-        .wait_summary("luna", "AbleToScale", "False", "TargetHasNoScale")
+        .wait_summary("one", "AbleToScale", "False", "TargetHasNoScale")
         .await;
     assert_mentions(&summary, &["Moon", "example.net/v1", "subresource"]);
 }
