@@ -62,7 +62,10 @@ impl System {
             "--check-single-keys=rq:queue:default,celery,unacked".to_owned(),
         ];
         let rq = self.python("rq-exporter --host $(POD_IP) --redis-host $(BROKER)");
-        let flower = self.python("celery --app celery_jobs flower --address=$(POD_IP)");
+        let flower = self.python(&format!(
+            "celery --app celery_jobs flower --address=$(POD_IP) --purge_offline_workers={}",
+            300.0 / super::SPEED
+        ));
         match self {
             Self::Rq => vec![("redis-exporter", 9121, redis), ("rq-exporter", 9726, rq)],
             Self::Celery => vec![("redis-exporter", 9121, redis), ("flower", 5555, flower)],
