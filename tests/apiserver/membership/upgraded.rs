@@ -25,7 +25,8 @@ impl CrashCase {
         for step in &mut drain {
             step.name.push_str("-by-another-name");
         }
-        self.edit_profile(json!({"drain": drain})).await;
+        self.edit_profile(json!({"drain": drain, "moveClients": {"before": "hard-by-another-name"}}))
+            .await;
         self.operator("next").await
     }
 }
@@ -58,4 +59,7 @@ async fn m9_operator_upgraded_after_the_commit_finishes_the_leave_with_the_store
     case.cluster.wait_left(3).await;
     case.assert_ends_intact(2).await;
     assert_eq!(case.times(HARD), 1);
+    // The operator reads the edited profile only after the leave, and must accept it.
+    next.wait_evaluations(2).await;
+    case.cluster.wait_steady().await;
 }
