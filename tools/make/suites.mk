@@ -204,7 +204,7 @@ RESULTS := $(BUILT)/bench
 
 # Runs in its own network namespace, because KEDA listens on every address.
 .PHONY: bench
-bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; 40 minutes plus the builds)
+bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; about an hour plus the builds)
 	@$(call packages,ip,iproute2)
 	@$(PROGRAMS)/bench programs
 	$(MAKE_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)

@@ -21,8 +21,9 @@ use crate::running::{self, Adapter};
 use crate::usage::Usage;
 use crate::{bare_client, step};
 
-/// The timeout for each phase of this operator and of KEDA.
-const DEADLINE: Duration = Duration::from_mins(6);
+/// The timeout for each phase of this operator and of KEDA. The first 10,000 forecasts can take half an hour on
+/// two slow cores.
+pub(crate) const DEADLINE: Duration = Duration::from_mins(40);
 
 /// How long to wait for the HPA's first pass. It can take many minutes at an even pace, so the rest is extrapolated.
 const FIRST_PASS: Duration = Duration::from_secs(75);

@@ -11,6 +11,8 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 
+use crate::experiment::DEADLINE;
+
 const POLL: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
@@ -101,7 +103,8 @@ impl Requests {
     /// Waits for a 3-second window with almost no status writes and events. A few remain while pods are not Ready.
     pub(crate) async fn wait_until_written(&mut self) -> Result<()> {
         let is_write = |line: &str| line.contains("metricautoscalers/") || line.contains("/events");
-        for _ in 0..120 {
+        let began = Instant::now();
+        while began.elapsed() < DEADLINE {
             sleep(Duration::from_secs(3)).await;
             if self.count(is_write)? <= 3 {
                 return Ok(());
