@@ -12,7 +12,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::shared::plane;
-use crate::test_env::{DEADLINE, LOAD, TestEnv, mentions};
+use crate::test_env::{DEADLINE, INTERVAL_FOR_PROBES, LOAD, TestEnv, mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 const MINUTE: Duration = Duration::from_mins(1);
@@ -22,6 +22,7 @@ const HALF_HOUR: Duration = Duration::from_mins(30);
 fn scaling_on(query: &str, target: &Value) -> Value {
     let policies = json!([{"type": "Pods", "value": 100, "periodSeconds": 1}]);
     json!({
+        "intervalSeconds": INTERVAL_FOR_PROBES,
         "metrics": [{"name": "load", "prometheus": {"query": query}, "target": target}],
         "behavior": {"scaleUp": {"policies": policies}, "scaleDown": {"stabilizationWindowSeconds": 0}},
     })
@@ -100,8 +101,6 @@ async fn r35_cap_that_is_counted_twice_causes_no_scale_up() {
     let operator = env.operator().await;
     let mut fields = scaling_on("vector(100)", &json!({"averageValue": 1}));
     fields["maxReplicasFrom"] = json!({"query": "sum(load)"});
-    // The interval limits the timeout of the probes, after which the uncorrected result counts.
-    fields["intervalSeconds"] = json!(4);
     env.create(&env.beta("Deployment", "web", fields)).await;
     env.wait_wanted("Deployment", "web", 3).await;
 
