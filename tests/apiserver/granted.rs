@@ -2,7 +2,6 @@
 //! starts, and no request may have been denied when the test ends.
 
 use std::sync::atomic::Ordering;
-use std::thread;
 
 use autoscaler_api::GROUP;
 use autoscaler_testkit::audit::AuditLog;
@@ -68,13 +67,11 @@ impl TestEnv {
     pub(crate) fn audit_log(&self) -> AuditLog {
         AuditLog::new(self.plane.audit_log_path())
     }
-}
 
-/// Fails the test if the API server denied one of the operator's requests, unless the test removed a permission on
-/// purpose.
-impl Drop for TestEnv {
-    fn drop(&mut self) {
-        if thread::panicking() || self.lacks_rights.load(Ordering::Relaxed) {
+    /// Fails the test if the API server denied one of the operator's requests, unless the test removed a permission on
+    /// purpose.
+    pub(crate) fn assert_nothing_was_denied(&self) {
+        if self.lacks_rights.load(Ordering::Relaxed) {
             return;
         }
         let denied = self.audit_log().forbidden_since(self.began, &self.user()).unwrap();

@@ -483,6 +483,18 @@ impl TestEnv {
     }
 }
 
+impl Drop for TestEnv {
+    fn drop(&mut self) {
+        // The shared Prometheus would otherwise scrape the exporters of all finished tests every second.
+        if Arc::strong_count(&self.exporter) == 1 {
+            let _ = self.prometheus.remove_target(&self.namespace, self.exporter.address());
+        }
+        if !std::thread::panicking() {
+            self.assert_nothing_was_denied();
+        }
+    }
+}
+
 /// Returns the API version of each kind that the tests use.
 pub(crate) fn api_version(kind: &str) -> &'static str {
     match kind {

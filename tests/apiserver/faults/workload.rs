@@ -1,8 +1,8 @@
 //! The fixture of the fault tests: a Deployment whose load needs exactly its three replicas, and a source into which
 //! faults can be injected.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
 use autoscaler_api::{MetricAutoscaler, MetricAutoscalerStatus};
 use autoscaler_testkit::fault_proxy::Fault;
@@ -10,7 +10,7 @@ use autoscaler_testkit::wait::eventually;
 use k8s_openapi::api::core::v1::Event;
 use kube::api::PostParams;
 use serde_json::{Value, json};
-use tokio::sync::OnceCell;
+use tokio::sync::Mutex;
 
 use crate::test_env::{DEADLINE, LOAD, Operator, TestEnv, assert_mentions};
 
@@ -39,32 +39,49 @@ pub(super) struct SteadyWorkload {
     pub(super) name: &'static str,
     /// The autoscaler's query.
     pub(super) query: String,
+    /// Keeps the [`shared`] operator running.
+    _shared: Option<Arc<(TestEnv, Operator)>>,
 }
 
 /// An injected fault, which can be lifted.
 pub(super) struct InjectedFault(Arc<AtomicBool>);
 
 /// Returns the environment and operator that are shared by all tests whose faults affect only their own queries.
-pub(super) async fn shared() -> &'static (TestEnv, Operator) {
-    static SHARED: OnceCell<(TestEnv, Operator)> = OnceCell::const_new();
-    let start = || async {
-        let env = TestEnv::new("faults").await;
-        let operator = env.operator_with("operator", &["--query-timeout", QUERY_TIMEOUT]).await;
-        (env, operator)
-    };
-    SHARED.get_or_init(start).await
+///
+/// The operator stops when no test uses it, because its autoscalers would slow down the rest of the suite.
+pub(super) async fn shared() -> Arc<(TestEnv, Operator)> {
+    static SHARED: Mutex<Weak<(TestEnv, Operator)>> = Mutex::const_new(Weak::new());
+    let mut shared = SHARED.lock().await;
+    if let Some(running) = shared.upgrade() {
+        return running;
+    }
+    let env = TestEnv::new("faults").await;
+    let operator = env.operator_with("operator", &["--query-timeout", QUERY_TIMEOUT]).await;
+    let started = Arc::new((env, operator));
+    *shared = Arc::downgrade(&started);
+    started
 }
 
 impl SteadyWorkload {
     /// Returns a workload in the shared test environment.
     pub(super) async fn shared(name: &'static str) -> Self {
-        Self::in_env(shared().await.0.for_another_test(), name)
+        let shared = shared().await;
+        let env = shared.0.for_another_test();
+        Self {
+            _shared: Some(shared),
+            ..Self::in_env(env, name)
+        }
     }
 
     /// Returns a workload in `env`, for tests whose faults affect the whole source.
     pub(super) fn in_env(env: TestEnv, name: &'static str) -> Self {
         let query = format!("sum({})", selector(&env, name));
-        Self { env, name, query }
+        Self {
+            env,
+            name,
+            query,
+            _shared: None,
+        }
     }
 
     /// Replaces the query. `query` builds the new one from the selector of the load series.
