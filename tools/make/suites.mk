@@ -67,7 +67,8 @@ extended-model: toolchain
 extended-apiserver: test-programs
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
-	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
+	@# More tests at once would overload two cores, and the operators' queries would time out.
+	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored --test-threads 9 \
 		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
 
 .PHONY: test-isolation
