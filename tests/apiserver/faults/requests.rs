@@ -16,7 +16,7 @@ async fn r5_queries_never_have_a_time_parameter() {
     workload.wait_replicas(5).await;
     workload.set_load(LOW_LOAD).await;
     workload.wait_replicas(1).await;
-    // The shared proxy has recorded the queries, probes and proofs of all tests so far.
+    // The proxy has also recorded the queries, probes and proofs of the other tests that have used this operator.
     let requests = shared().await.0.proxy.requests();
     let probes = |request: &&Recorded| request.query().is_some_and(|query| query.contains("timestamp("));
     assert!(requests.iter().filter(probes).count() >= 2);
