@@ -12,7 +12,7 @@ use crate::busy_pods::workers::{JOBS, Workers};
 use crate::plugin::as_admin;
 use crate::shared::plane;
 use crate::targets::rollout::set_node_selector;
-use crate::test_env::{INTERVAL_FOR_PROBES, Operator, TestEnv, assert_contains, assert_mentions};
+use crate::test_env::{Operator, TestEnv, assert_contains, assert_mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 
@@ -246,7 +246,7 @@ async fn r39_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
     let env = TestEnv::with_prometheus("queue-doubled", options).await;
     set(&env, "running", 1.0).await;
     env.workload("Deployment", "web", 1).await;
-    let more = json!({"queue": {"waiting": "sum(waiting)"}, "intervalSeconds": INTERVAL_FOR_PROBES});
+    let more = json!({"queue": {"waiting": "sum(waiting)"}});
     let operator = autoscale(&env, more).await;
     env.wait_wanted("Deployment", "web", 4).await;
     set(&env, "waiting", 360.0).await;

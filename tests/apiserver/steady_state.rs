@@ -11,16 +11,10 @@ use kube::api::ListParams;
 use crate::test_env::{DEADLINE, LOAD, TestEnv};
 
 /// The number of evaluations for which a test observes the steady state.
-const MANY: usize = 6;
+const MANY: usize = 24;
 
 /// Flags for a Lease that is renewed every 15 s, which leaves enough time on a busy machine.
 const LONG_LEASE: [&str; 2] = ["--lease-duration", "90"];
-
-/// Raises the interval of a spec to 4 s. A query's deadline is shorter than the interval, so this prevents timeouts on
-/// a busy machine.
-fn with_longer_interval(spec: &str) -> String {
-    spec.replace("intervalSeconds: 1\n", "intervalSeconds: 4\n")
-}
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
@@ -30,7 +24,8 @@ async fn constant_metric_causes_no_api_requests_except_lease_renewals() {
     env.workload("Deployment", "web", 1).await;
     env.workload("StatefulSet", "db", 2).await;
     let _operator = env.operator_with("operator", &LONG_LEASE).await;
-    let windowed = with_longer_interval(&env.default_spec("  cooldown: {scaleUpSeconds: 5, scaleDownSeconds: 5}\n"))
+    let windowed = env
+        .default_spec("  cooldown: {scaleUpSeconds: 5, scaleDownSeconds: 5}\n")
         .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 10");
     env.apply_autoscaler("web", "Deployment", "web", &windowed).await;
     env.apply_autoscaler("db", "StatefulSet", "db", &windowed).await;
@@ -58,7 +53,8 @@ async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
     env.set_load(400.0).await;
     env.workload("Deployment", "web", 4).await;
     let operator = env.operator_with("operator", &LONG_LEASE).await;
-    let spec = with_longer_interval(&env.default_spec(""))
+    let spec = env
+        .default_spec("")
         .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 60");
     env.apply_autoscaler("web", "Deployment", "web", &spec).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
@@ -72,24 +68,16 @@ async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
         .wait_for(&env.load(), |seen| (seen - 400.0).abs() > 10.0)
         .await;
 
-    let queries = async |outcome: &str| operator.metric("metric_autoscaler_queries_total", outcome).await;
-    let failed = async || queries("").await - queries("outcome=\"answered\"").await;
-    let (mark, began, before) = (env.mark(), Instant::now(), failed().await);
+    let (mark, began) = (env.mark(), Instant::now());
     env.wait_evaluations(MANY).await;
     let took = began.elapsed().as_secs();
-    let failed = failed().await - before;
     let requests = env.requests_since(mark).await;
     let (statuses, others): (Vec<_>, Vec<_>) = requests
         .into_iter()
         .partition(|request| request.subresource == "status");
     assert_eq!(others, []);
-    // A query that fails on a busy machine causes two more status writes: one for the failure and one for the recovery.
-    let allowed = f64::from(u32::try_from(took / (WINDOW / 10)).unwrap() + 1) + 2.0 * failed;
-    let written = f64::from(u32::try_from(statuses.len()).unwrap());
-    assert!(
-        written <= allowed,
-        "{written} statuses in {took} s, {failed} failed queries"
-    );
+    let allowed = usize::try_from(took / (WINDOW / 10)).unwrap() + 1;
+    assert!(statuses.len() <= allowed, "{} statuses in {took} s", statuses.len());
 }
 
 #[tokio::test]
@@ -106,7 +94,7 @@ async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscale
         for number in numbers {
             let name = format!("web-{number}");
             env.create_workload("Deployment", &name, 1).await;
-            env.apply_autoscaler(&name, "Deployment", &name, &with_longer_interval(&env.default_spec("")))
+            env.apply_autoscaler(&name, "Deployment", &name, &env.default_spec(""))
                 .await;
         }
         wait_all_ready(&env, count).await;

@@ -29,10 +29,6 @@ use crate::shared::{operator_binary, plane, rbac_file};
 /// The default timeout of a wait. It is generous because the machine may be busy.
 pub(crate) const DEADLINE: Duration = Duration::from_mins(1);
 
-/// The `intervalSeconds` of a test that fails if a single probe times out, for example because the uncorrected result
-/// then causes a scale-up (R1, R2a). The interval limits the timeout, and one second is too short on a busy machine.
-pub(crate) const INTERVAL_FOR_PROBES: u32 = 5;
-
 /// The name of the one metric that most tests use.
 pub(crate) const LOAD: &str = "load";
 

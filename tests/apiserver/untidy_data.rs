@@ -12,7 +12,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::shared::plane;
-use crate::test_env::{DEADLINE, INTERVAL_FOR_PROBES, LOAD, TestEnv, mentions};
+use crate::test_env::{DEADLINE, LOAD, TestEnv, mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 const MINUTE: Duration = Duration::from_mins(1);
@@ -22,7 +22,6 @@ const HALF_HOUR: Duration = Duration::from_mins(30);
 fn scaling_on(query: &str, target: &Value) -> Value {
     let policies = json!([{"type": "Pods", "value": 100, "periodSeconds": 1}]);
     json!({
-        "intervalSeconds": INTERVAL_FOR_PROBES,
         "metrics": [{"name": "load", "prometheus": {"query": query}, "target": target}],
         "behavior": {"scaleUp": {"policies": policies}, "scaleDown": {"stabilizationWindowSeconds": 0}},
     })

@@ -67,7 +67,7 @@ pub struct Args {
     pub sources: Option<PathBuf>,
 
     /// Timeout for one query or one request to a metrics API, in seconds. Whatever this value is, an evaluation waits
-    /// at most four fifths of its interval.
+    /// at most four fifths of its interval, or 4 seconds if that is more.
     #[arg(long, env = "QUERY_TIMEOUT", default_value = "10", value_parser = seconds)]
     pub query_timeout: Duration,
 

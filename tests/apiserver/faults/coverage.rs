@@ -11,7 +11,7 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::workload::{HIGH_LOAD, LOW_LOAD, REPLICAS, SteadyWorkload};
-use crate::test_env::{INTERVAL_FOR_PROBES, TestEnv, assert_contains, assert_mentions};
+use crate::test_env::{TestEnv, assert_contains, assert_mentions};
 
 const SECOND: Duration = Duration::from_secs(1);
 const TEN_MINUTES: Duration = Duration::from_mins(10);
@@ -205,7 +205,6 @@ async fn r1_stale_samples_block_scaling_in_both_directions() {
     let workload = SteadyWorkload::in_env(env, "stale").with_query(|_| "sum(load{namespace=\"shop\"})".to_owned());
     let mut spec = workload.spec();
     spec["metrics"][0]["prometheus"]["maxSampleAgeSeconds"] = json!(60);
-    spec["intervalSeconds"] = json!(INTERVAL_FOR_PROBES);
     workload.create(spec).await;
     workload.wait_unusable("MetricStale", "Stale", &["60"]).await;
     workload.assert_held(REPLICAS).await;

@@ -35,8 +35,7 @@ async fn cooldown_survives_a_restart(#[case] stop: Stop) {
     assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
-/// Waits for a cooldown, and returns its end time and the recorded changes. Both come from the same status, because a
-/// query can time out at any moment on a busy machine.
+/// Waits for a cooldown, and returns its end time and the recorded changes.
 async fn cooling_down(env: &TestEnv) -> (Time, Changes) {
     env.wait_status("web", "a cooldown is active", |status| {
         let limited = status

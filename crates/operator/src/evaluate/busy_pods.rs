@@ -1,7 +1,6 @@
 //! Adds the target's pods, and how busy each is, to the inputs of a decision (R34).
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use autoscaler_api::Mode;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
@@ -110,7 +109,7 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
         return unusable(format!("they are not known: {error}"));
     }
     // Use less than half of the interval, so that a hanging query does not delay the next evaluation.
-    let timeout = QueryDeadline::begin(context, (seen.spec.interval / 2).max(Duration::from_secs(1)));
+    let timeout = QueryDeadline::begin_short(context, seen.spec.interval);
     let measured = read(seen, &spec.query, timeout, |_| true).await;
     if let [cause @ Cause::ShortRange { .. }] = measured.checked.causes.as_slice() {
         return unusable(format!("the query of busyPods is unusable: {}", explain::cause(cause)));

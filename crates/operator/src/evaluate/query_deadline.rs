@@ -8,7 +8,11 @@ use tokio::time::Instant;
 
 use crate::context::Context;
 
-/// A deadline shorter than the evaluation interval, so that evaluations never overlap.
+/// The default of `--min-interval`. A shorter interval does not shorten the deadline, because a source responds no
+/// sooner for it.
+const SHORTEST_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A deadline that keeps a hanging query from delaying the next evaluation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct QueryDeadline {
     length: Duration,
@@ -19,7 +23,16 @@ pub(super) struct QueryDeadline {
 impl QueryDeadline {
     /// Starts a deadline that all queries of one step share.
     pub(super) fn begin(context: &Context, interval: Duration) -> Self {
-        let length = context.settings.query_timeout.min(interval.mul_f64(0.8));
+        Self::from_share(context.settings.query_timeout, interval, 0.8)
+    }
+
+    /// Starts a deadline of less than half of the interval.
+    pub(super) fn begin_short(context: &Context, interval: Duration) -> Self {
+        Self::from_share(context.settings.query_timeout, interval, 0.4)
+    }
+
+    fn from_share(query_timeout: Duration, interval: Duration, share: f64) -> Self {
+        let length = query_timeout.min(interval.max(SHORTEST_INTERVAL).mul_f64(share));
         Self {
             length,
             deadline: Instant::now() + length,
@@ -51,6 +64,22 @@ mod tests {
     use rstest::rstest;
 
     use super::*;
+
+    #[rstest]
+    #[case::default_flags(10, 15, 10)]
+    #[case::share_of_the_interval(10, 10, 8)]
+    #[case::default_min_interval(10, 5, 4)]
+    #[case::shorter_interval(10, 1, 4)]
+    #[case::shorter_query_timeout(2, 1, 2)]
+    fn interval_shortens_the_query_timeout_to_no_less_than_four_seconds(
+        #[case] query_timeout: u64,
+        #[case] interval: u64,
+        #[case] expected: u64,
+    ) {
+        let deadline =
+            QueryDeadline::from_share(Duration::from_secs(query_timeout), Duration::from_secs(interval), 0.8);
+        assert_eq!(deadline.length, Duration::from_secs(expected));
+    }
 
     #[rstest]
     #[case(Failure::of(FailureClass::Timeout), true)]
