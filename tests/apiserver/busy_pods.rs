@@ -82,7 +82,7 @@ async fn r34_least_busy_pods_go_when_the_wait_ends_and_a_restart_does_not_prolon
     workers.autoscale(200.0, 3600).await;
     workers.wait_held().await;
     let since = env.status("web").await.scale_down_waiting_since.unwrap();
-    drop(operator);
+    env.crash(operator).await;
     let operator = env.operator().await;
     operator.wait_evaluations(4).await;
     assert_eq!(env.status("web").await.scale_down_waiting_since, Some(since));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::process::Command;
 
+use crate::operator::SHORT_LEASE;
 use crate::shared::repository;
 use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains};
 
@@ -25,7 +26,7 @@ async fn r17_operator_shuts_down_for_a_restart_once_its_nodes_clock_is_corrected
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
     env.autoscale("web", "Deployment", "web", "").await;
-    let spec = env.operator_spec("skewed", &env.plane.kubeconfig_path(), &["--lease-duration", "30"]);
+    let spec = env.operator_spec("skewed", &env.plane.kubeconfig_path(), SHORT_LEASE);
     let skewed = Operator::spawn(spec.env("LD_PRELOAD", &library).env("WRONG_CLOCK", &wrong)).unwrap();
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     env.set_load(100.0).await;

@@ -94,7 +94,7 @@ async fn r33_forecast_survives_a_restart_and_a_failed_history_leaves_scaling_to_
         "a week and some hours, a day at a time"
     );
 
-    drop(operator);
+    env.crash(operator).await;
     let fault = Fault::Respond {
         status: 500,
         content_type: "application/json".to_owned(),
@@ -112,7 +112,7 @@ async fn r33_forecast_survives_a_restart_and_a_failed_history_leaves_scaling_to_
     env.proxy.clear();
     env.wait_wanted("Deployment", "web", 4).await;
 
-    drop(operator);
+    env.crash(operator).await;
     env.scale_by_hand("Deployment", "web", 1).await;
     let _operator = env.operator().await;
     env.wait_wanted("Deployment", "web", 4).await;

@@ -16,9 +16,6 @@ use crate::test_env::{DEADLINE, TestEnv};
 use authorizer::Authorizer;
 use autoscaler_testkit::rights::Right;
 
-/// Operator flags that prevent API timeouts and lease expiry while a write is held.
-pub(crate) const LONG_TIMEOUTS: [&str; 4] = ["--api-timeout", "60", "--lease-duration", "600"];
-
 struct Gated {
     plane: ControlPlane,
     authorizer: Authorizer,

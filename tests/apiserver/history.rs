@@ -21,13 +21,13 @@ enum Stop {
 
 impl Stop {
     /// Stops the operator in this way, and waits until it has exited.
-    async fn apply(self, operator: Operator) {
+    async fn apply(self, env: &TestEnv, operator: Operator) {
         match self {
             Self::Terminated => {
                 let ended = operator.process.terminate(Duration::from_mins(1)).await;
                 assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
             }
-            Self::Killed => operator.process.kill(),
+            Self::Killed => env.crash(operator).await,
         }
     }
 }

@@ -3,27 +3,20 @@
 use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
-use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use k8s_openapi::api::coordination::v1::LeaseSpec;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::json;
 
+use crate::operator::SHORT_LEASE;
 use crate::shared::{operator_binary, plane};
 use crate::test_env::{DEADLINE, Operator, TestEnv, assert_contains, assert_mentions};
 
-/// The lease duration that test operators use by default.
-const LEASE: SignedDuration = SignedDuration::from_secs(15);
-
-/// Flags for a lease that cannot expire during a test.
-const LONG: &[&str] = &["--lease-duration=3600"];
+/// The lease duration of [`SHORT_LEASE`].
+const LEASE: SignedDuration = SignedDuration::from_secs(30);
 
 impl TestEnv {
-    fn leases(&self) -> Api<Lease> {
-        Api::namespaced(self.client.clone(), &self.namespace)
-    }
-
     async fn lease(&self) -> LeaseSpec {
         let lease = self.leases().get_opt("metric-autoscaler").await.unwrap();
         lease.and_then(|lease| lease.spec).unwrap_or_default()
@@ -67,11 +60,11 @@ fn renewed(lease: &LeaseSpec) -> Timestamp {
 #[tokio::test]
 async fn one_of_two_operators_leads_and_both_are_ready() {
     let env = TestEnv::new("leader").await;
-    let (leader, standby) = env.two(&[]).await;
+    let (leader, standby) = env.two(SHORT_LEASE).await;
     let first = env.wait_holder("a").await;
     assert_eq!(
         (first.lease_duration_seconds, first.lease_transitions),
-        (Some(15), Some(1))
+        (Some(30), Some(1))
     );
     eventually("the lease is renewed", DEADLINE, || async {
         renewed(&env.lease().await) > renewed(&first)
@@ -90,9 +83,10 @@ async fn one_of_two_operators_leads_and_both_are_ready() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn standby_takes_over_when_a_killed_leaders_lease_expires() {
     let env = TestEnv::new("leader").await;
-    let (leader, standby) = env.two(&[]).await;
+    let (leader, standby) = env.two(SHORT_LEASE).await;
     env.wait_holder("a").await;
     leader.process.kill();
     let last = env.lease().await;
@@ -110,7 +104,7 @@ async fn frozen_leader_becomes_a_standby_if_it_resumes_after_its_lease_expired()
     let env = TestEnv::new("leader").await;
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
-    let (leader, standby) = env.two(&[]).await;
+    let (leader, standby) = env.two(SHORT_LEASE).await;
     env.autoscale("web", "Deployment", "web", "").await;
     env.set_load(300.0).await;
     env.wait_wanted("Deployment", "web", 3).await;
@@ -142,11 +136,11 @@ async fn frozen_leader_becomes_a_standby_if_it_resumes_after_its_lease_expired()
 #[tokio::test]
 async fn terminated_leader_releases_the_lease() {
     let env = TestEnv::new("leader").await;
-    let (leader, standby) = env.two(LONG).await;
+    let (leader, standby) = env.two(&[]).await;
     env.wait_holder("a").await;
     let status = leader.process.terminate(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(0), "{}", leader.process.log_tail(20));
-    // The Lease lasts an hour, so `b` can hold it only if `a` released it.
+    // The Lease outlasts the wait, so `b` can hold it only if `a` released it.
     env.wait_holder("b").await;
     standby.wait_leads(true).await;
     let status = standby.process.terminate(DEADLINE).await.unwrap();
@@ -173,7 +167,7 @@ async fn terminated_standby_does_not_touch_the_lease() {
 #[ignore = "slow: make test-extended"]
 async fn leader_repairs_a_deleted_or_edited_lease(#[case] edit: Option<serde_json::Value>) {
     let env = TestEnv::new("leader").await;
-    let (leader, standby) = env.two(&["--lease-duration=60"]).await;
+    let (leader, standby) = env.two(SHORT_LEASE).await;
     let before = env.wait_holder("a").await;
     let (leases, name) = (env.leases(), "metric-autoscaler");
     match edit {
@@ -202,7 +196,7 @@ async fn leader_repairs_a_deleted_or_edited_lease(#[case] edit: Option<serde_jso
 #[ignore = "slow: make test-extended"]
 async fn lease_with_an_unknown_holder_is_taken_only_after_it_expires() {
     let env = TestEnv::new("leader").await;
-    let (leader, standby) = env.two(&[]).await;
+    let (leader, standby) = env.two(SHORT_LEASE).await;
     env.wait_holder("a").await;
     let edited = Timestamp::now();
     let stranger = Patch::Merge(json!({"spec": {"holderIdentity": "stranger"}}));
@@ -238,9 +232,9 @@ async fn leader_cut_off_from_the_api_server_stops_before_the_standby_takes_over(
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
     let network = TcpProxy::start(env.plane.api_server_address());
-    let leader = env.start_operator_via(network.address(), "a", &[]).await;
+    let leader = env.start_operator_via(network.address(), "a", SHORT_LEASE).await;
     leader.wait_ready().await;
-    let standby = env.operator_with("b", &[]).await;
+    let standby = env.operator_with("b", SHORT_LEASE).await;
     env.autoscale("web", "Deployment", "web", "").await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     match failure {
@@ -280,7 +274,7 @@ async fn operator_without_api_server_is_live_but_not_ready() {
     let env = TestEnv::new("leader").await;
     let network = TcpProxy::start(env.plane.api_server_address());
     network.cut();
-    let operator = env.start_operator_via(network.address(), "a", &[]).await;
+    let operator = env.start_operator_via(network.address(), "a", SHORT_LEASE).await;
     let (status, text) = eventually("the operator responds", DEADLINE, || operator.get("/readyz")).await;
     assert!(
         status == 503 && text.starts_with("lease: ") && text.contains("watch"),
@@ -295,7 +289,9 @@ async fn operator_without_api_server_is_live_but_not_ready() {
 #[tokio::test]
 async fn operator_exits_at_startup_if_the_lease_duration_is_too_short() {
     let env = TestEnv::new("leader").await;
-    let operator = env.start_operator("a", &["--lease-duration=3"]).await;
+    let operator = env
+        .start_operator("a", &["--lease-duration=3", "--api-timeout=2.5"])
+        .await;
     let status = operator.process.wait_exit(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(1));
     // The error names the minimum duration.

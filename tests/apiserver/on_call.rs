@@ -6,6 +6,7 @@ use autoscaler_testkit::wait::eventually;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
+use crate::operator::SHORT_LEASE;
 use crate::plugin::{as_admin, viewer};
 use crate::schedules::schedule;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
@@ -47,7 +48,7 @@ async fn r38_guides_override_gives_replicas_under_a_scheduled_maximum_until_it_e
     ))
     .await;
     wait_mode(&env, "Paused").await;
-    drop(operator);
+    env.crash(operator).await;
     let operator = env.operator().await;
     operator.wait_leads(true).await;
     assert_mentions(
@@ -130,7 +131,7 @@ async fn plugin_says_that_no_operator_is_running_or_that_it_may_not_check() {
         .await;
         assert_mentions(&as_admin(&env, "list --problems").await.1, &["web", "NoLeader"]);
     };
-    let operator = env.operator().await;
+    let operator = env.operator_with("operator", SHORT_LEASE).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_eq!(
         as_admin(&env, "list --problems").await,

@@ -6,10 +6,36 @@ use std::time::Duration;
 
 pub(crate) use autoscaler_testkit::operator::Operator;
 use autoscaler_testkit::process::ProcessSpec;
+use k8s_openapi::api::coordination::v1::Lease;
+use kube::api::{Api, Patch, PatchParams};
+use serde_json::json;
 
 use crate::test_env::TestEnv;
 
+/// The operator's default flags, for a test that waits for a renewal or the expiry of the Lease.
+pub(crate) const SHORT_LEASE: &[&str] = &["--lease-duration=30", "--api-timeout=5"];
+
+/// The operator's default flag, for a test that waits for a request to time out.
+pub(crate) const SHORT_API_TIMEOUT: &[&str] = &["--api-timeout=5"];
+
 impl TestEnv {
+    /// Kills the leader, and spares the next one the wait for the Lease to expire. A Lease that was released long ago
+    /// is free at once, and like an expired one, gives no clean handover (R16).
+    pub(crate) async fn crash(&self, leader: Operator) {
+        leader.process.kill();
+        let released = json!({"holderIdentity": "", "acquireTime": null, "renewTime": "2000-01-01T00:00:00.000000Z"});
+        let patch = Patch::Merge(json!({"spec": released}));
+        self.leases()
+            .patch("metric-autoscaler", &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+    }
+
+    /// Returns the Lease API in this namespace.
+    pub(crate) fn leases(&self) -> Api<Lease> {
+        Api::namespaced(self.client.clone(), &self.namespace)
+    }
+
     /// Starts an operator for this namespace and waits until it leads.
     pub(crate) async fn operator(&self) -> Operator {
         self.operator_with("operator", &[]).await
@@ -59,8 +85,9 @@ impl TestEnv {
             .args(["--lease-namespace", &self.namespace])
             .args(["--identity", name])
             .env("MIN_INTERVAL", "1")
-            .env("LEASE_DURATION", "15")
-            .env("API_TIMEOUT", "2.5")
+            // However busy the machine is, the operator must not lose its Lease or give up a write.
+            .env("LEASE_DURATION", "600")
+            .env("API_TIMEOUT", "60")
             .args(flags.iter().copied())
     }
 }

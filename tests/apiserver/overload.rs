@@ -3,7 +3,7 @@
 use autoscaler_testkit::wait::eventually;
 use futures::future::join_all;
 
-use crate::gated::{GatedEnv, LONG_TIMEOUTS};
+use crate::gated::GatedEnv;
 use crate::test_env::{DEADLINE, TestEnv};
 
 /// The maximum number of API requests that the operator has in flight.
@@ -28,7 +28,7 @@ async fn r28_autoscaler_whose_write_is_queued_writes_only_its_newest_replica_cou
     )
     .await;
     let mark = env.mark();
-    let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    let operator = env.operator().await;
     // Every slot holds a write at the gate. The operator logs the overload once, with the queue lengths as fields.
     let log = || std::fs::read_to_string(operator.process.log_path()).unwrap();
     let overloads = || {
@@ -83,7 +83,7 @@ async fn r20_scaling_a_target_needs_only_one_api_request() {
     let env = TestEnv::new("one-request").await;
     env.set_load(300.0).await;
     env.workload("StatefulSet", "web", 1).await;
-    let _operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    let _operator = env.operator().await;
     let mark = env.mark();
     // Allow only one evaluation, because a later one would read the target if the watch is behind.
     let spec = env

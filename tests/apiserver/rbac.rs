@@ -6,8 +6,6 @@ use autoscaler_api::{GROUP, MetricAutoscalerStatus};
 use autoscaler_testkit::audit::Mark;
 use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
-use k8s_openapi::api::coordination::v1::Lease;
-use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
@@ -104,7 +102,7 @@ async fn write_over_a_stale_version(env: &TestEnv) {
 
 /// Deletes the Lease, so that the leader has to create it again.
 async fn lose_the_lease(env: &TestEnv, operator: &Operator) {
-    let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
+    let leases = env.leases();
     leases
         .delete("metric-autoscaler", &DeleteParams::default())
         .await

@@ -76,7 +76,7 @@ async fn r35_last_cap_survives_a_failing_query_and_a_restart_but_causes_no_scale
     let message = env.wait_condition("web", "ReplicaCapAvailable", "False", "CapQueryFailed");
     assert_mentions(&message.await, &["cap of 4"]);
     let until = env.status("web").await.replica_cap_until.unwrap();
-    drop(operator);
+    env.crash(operator).await;
     env.scale_by_hand("Deployment", "web", 6).await;
     let operator = env.operator().await;
     wait_capped(&env, 9, 6).await;

@@ -72,7 +72,7 @@ async fn r25_target_still_wakes_if_the_operator_crashed_while_scaling_it_to_zero
     let api = RecordedApi::start(env.plane, log);
     let first = env.start_operator_via(api.address(), "first", &[]).await;
     held.reached(DEADLINE).await.unwrap();
-    first.process.kill();
+    env.crash(first).await;
     assert_eq!(env.replicas("Deployment", "web").await, 0);
     let _next = env.operator().await;
     env.wakes().await;

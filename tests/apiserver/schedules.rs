@@ -40,7 +40,7 @@ async fn r32_target_on_cpu_alone_is_off_during_a_schedule_and_returns_after_a_re
     assert_mentions(&status.next_schedule.unwrap(), &["office", "minReplicas 5"]);
     assert!(status.asleep_since.is_some());
 
-    drop(operator);
+    env.crash(operator).await;
     let _operator = env.operator().await;
     env.wait_condition("web", "Ready", "True", "Asleep").await;
     // The interval is an hour, so only the end of the period can cause the next evaluation.

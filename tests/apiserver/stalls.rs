@@ -7,13 +7,11 @@ use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use serde_json::json;
 
+use crate::operator::SHORT_API_TIMEOUT;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// The minute of R43, plus the usual deadline.
 const RECOVERY: Duration = Duration::from_mins(2);
-
-/// Flags for a Lease that outlasts the test, because a new term would start new watches anyway.
-const LONG_LEASE: [&str; 2] = ["--lease-duration", "600"];
 
 async fn count(env: &TestEnv, mark: Mark, verb: &str, resource: &str) -> usize {
     let requests = env.all_requests_since(mark).await;
@@ -31,7 +29,9 @@ async fn r43_stalled_watches_resume_without_a_list() {
     env.workload("Deployment", "web", 1).await;
     env.autoscale("web", "Deployment", "web", "").await;
     let network = TcpProxy::start(env.plane.api_server_address());
-    let operator = env.start_operator_via(network.address(), "operator", &LONG_LEASE).await;
+    let operator = env
+        .start_operator_via(network.address(), "operator", SHORT_API_TIMEOUT)
+        .await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     operator.wait_evaluations(2).await;
 
@@ -60,7 +60,9 @@ async fn r43_new_leader_lists_again_if_its_first_list_stalls() {
     let network = TcpProxy::start(env.plane.api_server_address());
     network.stall_one_after(200_000);
 
-    let operator = env.start_operator_via(network.address(), "operator", &LONG_LEASE).await;
+    let operator = env
+        .start_operator_via(network.address(), "operator", SHORT_API_TIMEOUT)
+        .await;
     eventually_slowly("the target is scaled", RECOVERY, || async {
         env.replicas("Deployment", "web").await == 3
     })
@@ -73,10 +75,12 @@ async fn r43_new_leader_lists_again_if_its_first_list_stalls() {
 #[ignore = "slow: make test-extended"]
 async fn r43_standby_with_a_stalled_watch_acquires_a_released_lease() {
     let env = TestEnv::new("hung-lease").await;
-    let leader = env.operator_with("leader", &LONG_LEASE).await;
+    let leader = env.operator_with("leader", &[]).await;
     leader.wait_leads(true).await;
     let network = TcpProxy::start(env.plane.api_server_address());
-    let standby = env.start_operator_via(network.address(), "standby", &LONG_LEASE).await;
+    let standby = env
+        .start_operator_via(network.address(), "standby", SHORT_API_TIMEOUT)
+        .await;
     eventually("the standby watches the Lease", DEADLINE, || async {
         standby
             .metric("metric_autoscaler_api_requests_total", r#"verb="watch""#)
@@ -97,7 +101,7 @@ async fn r43_quiet_watches_resume_without_a_list_or_a_warning() {
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 1).await;
     env.autoscale("web", "Deployment", "web", "").await;
-    let operator = env.operator_with("operator", &LONG_LEASE).await;
+    let operator = env.operator().await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     operator.wait_evaluations(2).await;
 

@@ -8,13 +8,11 @@ use autoscaler_testkit::exporter::Shape;
 use autoscaler_testkit::wait::eventually;
 use kube::api::ListParams;
 
+use crate::operator::SHORT_LEASE;
 use crate::test_env::{DEADLINE, LOAD, TestEnv};
 
 /// The number of evaluations for which a test observes the steady state.
 const MANY: usize = 24;
-
-/// Flags for a Lease that is renewed every 15 s, which leaves enough time on a busy machine.
-const LONG_LEASE: [&str; 2] = ["--lease-duration", "90"];
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
@@ -23,7 +21,7 @@ async fn constant_metric_causes_no_api_requests_except_lease_renewals() {
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
     env.workload("StatefulSet", "db", 2).await;
-    let _operator = env.operator_with("operator", &LONG_LEASE).await;
+    let _operator = env.operator_with("operator", SHORT_LEASE).await;
     let windowed = env
         .default_spec("  cooldown: {scaleUpSeconds: 5, scaleDownSeconds: 5}\n")
         .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 10");
@@ -52,7 +50,7 @@ async fn noise_within_the_tolerance_causes_only_a_few_status_writes() {
     let env = TestEnv::new("noise").await;
     env.set_load(400.0).await;
     env.workload("Deployment", "web", 4).await;
-    let operator = env.operator_with("operator", &LONG_LEASE).await;
+    let _operator = env.operator().await;
     let spec = env
         .default_spec("")
         .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 60");
@@ -86,7 +84,7 @@ async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscale
     let env = TestEnv::new("many").await;
     env.set_load(100.0).await;
     let (mark, began) = (env.mark(), Instant::now());
-    let operator = env.operator_with("operator", &LONG_LEASE).await;
+    let operator = env.operator().await;
 
     let mut steady = Vec::new();
     for numbers in [0..3, 3..30] {

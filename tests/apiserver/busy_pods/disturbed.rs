@@ -30,7 +30,7 @@ async fn r34_new_leader_unmarks_a_pod_that_became_busy_after_a_crash() {
     let workers = Workers::deployment("busy-crash", &[0, 0, 1, 1]).await;
     let operator = stop_after_marking(&workers).await;
     workers.wait_costs(&[(0, MARK), (1, MARK)]).await;
-    operator.process.kill();
+    workers.env.crash(operator).await;
     workers.set_jobs(&[1, 0, 0, 1]).await;
     workers.env.restore_permissions(&scaling()).await;
     let _operator = workers.env.operator().await;

@@ -64,7 +64,7 @@ async fn r2_unscraped_pods_count_as_loaded_replicas_across_a_restart() {
     assert_mentions(&message, &["3", "2", "busy", "dataChecks"]);
     let since = env.status("web").await.current_metrics[0].since.clone();
     assert!(since.is_some());
-    drop(operator);
+    env.crash(operator).await;
     let next = env.operator().await;
     next.wait_evaluations(4).await;
     assert_eq!(env.status("web").await.current_metrics[0].since, since);

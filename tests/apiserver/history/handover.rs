@@ -3,13 +3,14 @@
 use autoscaler_core::History;
 
 use super::Stop;
+use crate::operator::{Operator, SHORT_LEASE};
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Starts a leader, a standby, and a Deployment that only the stabilization window keeps at 5 replicas. Returns both
 /// operators and the history, once the end of the window is known.
-async fn held_by_a_window(env: &TestEnv) -> (crate::operator::Operator, crate::operator::Operator, History) {
-    let leader = env.operator_with("leader", &[]).await;
-    let standby = env.operator_with("standby", &[]).await;
+async fn held_by_a_window(env: &TestEnv, flags: &[&str]) -> (Operator, Operator, History) {
+    let leader = env.operator_with("leader", flags).await;
+    let standby = env.operator_with("standby", flags).await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 5).await;
     // The history merges recommendations within a tenth of the window, so the interval must space them out.
@@ -31,9 +32,9 @@ async fn held_by_a_window(env: &TestEnv) -> (crate::operator::Operator, crate::o
 #[tokio::test]
 async fn graceful_leader_change_does_not_extend_the_stabilization_window() {
     let env = TestEnv::new("handover").await;
-    let (leader, standby, before) = held_by_a_window(&env).await;
+    let (leader, standby, before) = held_by_a_window(&env, &[]).await;
     let ends = env.status("web").await.next_change_time;
-    Stop::Terminated.apply(leader).await;
+    Stop::Terminated.apply(&env, leader).await;
 
     let mark = env.mark();
     standby.wait_evaluations(2).await;
@@ -52,8 +53,8 @@ async fn graceful_leader_change_does_not_extend_the_stabilization_window() {
 #[ignore = "slow: make test-extended"]
 async fn leader_crash_restarts_the_stabilization_window() {
     let env = TestEnv::new("crash").await;
-    let (leader, standby, before) = held_by_a_window(&env).await;
-    Stop::Killed.apply(leader).await;
+    let (leader, standby, before) = held_by_a_window(&env, SHORT_LEASE).await;
+    leader.process.kill();
 
     let mark = env.mark();
     let message = env

@@ -10,8 +10,8 @@ use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
 
 use super::Stop;
-use crate::gated::{GatedEnv, LONG_TIMEOUTS};
-use crate::operator::Operator;
+use crate::gated::GatedEnv;
+use crate::operator::{Operator, SHORT_API_TIMEOUT};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
 use autoscaler_testkit::rights::Right;
 
@@ -26,14 +26,14 @@ fn three_at_most(env: &TestEnv) -> String {
     )
 }
 
-/// Creates a Deployment of two replicas, and starts an operator that reaches the API server through a proxy. The Lease
-/// is long enough to survive an outage of the proxy.
+/// Creates a Deployment of two replicas, and starts an operator that reaches the API server through a proxy.
 async fn through_a_proxy(env: &TestEnv, load: f64) -> (TcpProxy, Operator) {
     env.set_load(load).await;
     env.workload("Deployment", "web", 2).await;
     let network = TcpProxy::start(env.plane.api_server_address());
-    let flags = ["--api-timeout", "6", "--lease-duration", "600"];
-    let operator = env.start_operator_via(network.address(), "operator", &flags).await;
+    let operator = env
+        .start_operator_via(network.address(), "operator", SHORT_API_TIMEOUT)
+        .await;
     operator.wait_ready().await;
     (network, operator)
 }
@@ -54,7 +54,7 @@ async fn change_that_a_crashed_leader_did_not_record_counts_against_the_scaling_
     env.revoke_permissions(&status).await;
     env.set_load(900.0).await;
     env.wait_wanted("Deployment", "web", 5).await;
-    Stop::Killed.apply(first).await;
+    Stop::Killed.apply(&env, first).await;
     assert_eq!(env.status("web").await.last_replicas, Some(2));
     env.restore_permissions(&status).await;
 
@@ -186,8 +186,8 @@ async fn outdated_status_is_corrected_even_if_the_response_to_its_write_was_lost
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_eq!(env.history("web").await.unread_since, None);
     // No write is unconfirmed now, so the operator releases the Lease and its successor need not wait ten minutes.
-    Stop::Terminated.apply(operator).await;
-    let successor = env.operator_with("successor", &LONG_TIMEOUTS).await;
+    Stop::Terminated.apply(env, operator).await;
+    let successor = env.operator_with("successor", &[]).await;
     successor.wait_evaluations(1).await;
 }
 
@@ -198,7 +198,7 @@ async fn operator_finishes_and_records_a_pending_scale_write_before_it_exits() {
     let env = &gated.env;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 2).await;
-    let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     gated.wait_for_a_write().await;
     operator.process.signal(Signal::TERM).unwrap();
@@ -215,6 +215,6 @@ async fn operator_finishes_and_records_a_pending_scale_write_before_it_exits() {
     let last = env.history("web").await.changes.as_slice().last().copied().unwrap();
     assert_eq!((last.from.get(), last.to.get(), last.cause), (2, 5, ChangeCause::Ours));
     // The Lease was released, so the successor need not wait ten minutes for it to expire.
-    let successor = env.operator_with("successor", &LONG_TIMEOUTS).await;
+    let successor = env.operator_with("successor", &[]).await;
     successor.wait_evaluations(2).await;
 }

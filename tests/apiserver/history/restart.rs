@@ -26,7 +26,7 @@ async fn cooldown_survives_a_restart(#[case] stop: Stop) {
     env.wait_wanted("Deployment", "web", 3).await;
     env.set_load(100.0).await;
     let (until, changes) = cooling_down(&env).await;
-    stop.apply(first).await;
+    stop.apply(&env, first).await;
 
     let mark = env.mark();
     let second = env.operator_with("second", &[]).await;
@@ -62,7 +62,7 @@ async fn scale_down_waits_for_a_cooldown_that_began_before_a_restart() {
     let cooldown = format!("  cooldown: {{scaleDownSeconds: {SECONDS}}}\n");
     env.autoscale("web", "Deployment", "web", &cooldown).await;
     env.wait_wanted("Deployment", "web", 3).await;
-    Stop::Killed.apply(first).await;
+    Stop::Killed.apply(&env, first).await;
     env.set_load(100.0).await;
     let _second = env.operator_with("second", &[]).await;
     env.wait_wanted("Deployment", "web", 1).await;
@@ -88,7 +88,7 @@ async fn manual_scale_up_while_the_operator_is_down_is_kept_for_one_stabilizatio
     let env = TestEnv::new("absent").await;
     let first = env.operator_with("first", &[]).await;
     env.settle_at_five().await;
-    stop.apply(first).await;
+    stop.apply(&env, first).await;
     env.scale_by_hand("Deployment", "web", 8).await;
 
     let mark = env.mark();
@@ -114,7 +114,7 @@ async fn unreadable_history_blocks_scale_down() {
     let env = TestEnv::new("garbled").await;
     let first = env.operator_with("first", &[]).await;
     env.settle_at_five().await;
-    Stop::Terminated.apply(first).await;
+    Stop::Terminated.apply(&env, first).await;
     let garbled = Patch::Merge(json!({"status": {"history": "9 of a later version"}}));
     let parameters = PatchParams::default();
     let api = env.autoscalers();
@@ -141,7 +141,7 @@ async fn r17_history_with_future_timestamps_blocks_only_scale_down() {
         (status.last_replicas == Some(6)).then_some(())
     })
     .await;
-    Stop::Terminated.apply(first).await;
+    Stop::Terminated.apply(&env, first).await;
     // Write the history that a leader with a clock ten years ahead would leave.
     let remembered = env.status("web").await.history.unwrap();
     let status = json!({"status": {"history": later(&remembered, TEN_YEARS)}});

@@ -8,12 +8,13 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{cpu, pod_usage};
+use crate::operator::SHORT_API_TIMEOUT;
 use crate::test_env::TestEnv;
 
 /// Starts an operator and an autoscaler for two pods, and waits until it scales them to four.
-async fn scales_to_four(env: &TestEnv, mut fields: Value) {
+async fn scales_to_four(env: &TestEnv, flags: &[&str], mut fields: Value) {
     env.create_set_with_requests("web", 2, &["app"]).await;
-    let _operator = env.operator().await;
+    let _operator = env.operator_with("operator", flags).await;
     fields["maxReplicas"] = json!(4);
     env.create(&env.beta("StatefulSet", "web", fields)).await;
     env.wait_wanted("StatefulSet", "web", 4).await;
@@ -37,6 +38,7 @@ async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
     let metric = json!({"name": "hits", "selector": {"matchLabels": {"verb": "GET"}}});
     scales_to_four(
         &env,
+        &[],
         json!({"metrics": [{"pods": {"metric": metric, "target": {"averageValue": 10}}}]}),
     )
     .await;
@@ -56,16 +58,20 @@ async fn r26_cpu_is_requested_by_selector_if_the_namespace_wide_response_is_unus
         }
         _ => all.clone(),
     });
-    scales_to_four(&env, cpu()).await;
+    scales_to_four(&env, &[], cpu()).await;
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r26_api_timeout_does_not_apply_to_a_slow_metrics_adapter() {
     let env = TestEnv::with_metrics_apis("slow").await;
-    // The operators of the tests have an API timeout of 2.5 s.
-    env.serve(|_| Answer::Delayed(Duration::from_secs(3), Box::new(Answer::value("40"))));
-    scales_to_four(&env, json!({"intervalSeconds": 15, "metrics": external("queue")})).await;
+    env.serve(|_| Answer::Delayed(Duration::from_secs(6), Box::new(Answer::value("40"))));
+    scales_to_four(
+        &env,
+        SHORT_API_TIMEOUT,
+        json!({"intervalSeconds": 15, "metrics": external("queue")}),
+    )
+    .await;
 }
 
 #[rstest]
@@ -81,5 +87,5 @@ async fn r26_external_metric_is_found_under_its_exact_or_lowercase_name(#[case] 
             Answer::Failure(StatusCode::NOT_FOUND)
         }
     });
-    scales_to_four(&env, json!({"metrics": external("Queue_Depth")})).await;
+    scales_to_four(&env, &[], json!({"metrics": external("Queue_Depth")})).await;
 }

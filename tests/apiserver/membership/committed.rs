@@ -139,9 +139,8 @@ async fn m18_status_reports_that_an_unavailable_lower_ordinal_pod_blocks_the_rem
 #[ignore = "slow: make test-membership"]
 async fn m13_committed_leave_is_resumed_after_the_status_is_lost() {
     let (case, operator) = CrashCase::with_committed_leave("wiped").await;
-    operator.process.kill();
+    case.cluster.env.crash(operator).await;
     case.wipe_the_status().await;
-    case.let_lease_expire().await;
     let _next = case.operator("next").await;
     eventually_slowly("the new leader resumes the leave", TIMEOUT, || async {
         let status = case.cluster.env.status("broker").await;

@@ -21,15 +21,11 @@ use search::{EXCLUDE, Search};
 impl Search {
     /// Starts an operator, and creates an autoscaler whose metric recommends three nodes.
     async fn autoscale(&self) -> Operator {
-        let operator = self.operator("operator").await;
+        let operator = self.cluster.env.operator().await;
         let profile = format!("{:?}", self.server).to_lowercase();
         self.cluster.autoscale_by(&profile, 300.0).await;
         self.scales_to(3).await;
         operator
-    }
-
-    async fn operator(&self, name: &str) -> Operator {
-        self.cluster.env.operator_with(name, &["--lease-duration", "30"]).await
     }
 
     async fn assert_nothing_went_wrong(&self, scenario: &str) {
@@ -141,8 +137,8 @@ async fn m15_new_leader_finishes_a_drain_after_the_old_leader_is_killed(
     let scenario = async {
         search.cluster.env.set_load(200.0).await;
         search.cluster.wait_describe("progress: 2 ").await;
-        operator.process.kill();
-        let _next = search.operator("next").await;
+        search.cluster.env.crash(operator).await;
+        let _next = search.cluster.env.operator_with("next", &[]).await;
         search.throttle(Value::Null).await;
         search.scales_to(2).await;
         search.scales_to(3).await;

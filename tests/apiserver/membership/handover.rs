@@ -1,8 +1,6 @@
 //! A leader that stops during an operation releases the Lease, also if it took that operation over (R16).
 
 use autoscaler_testkit::wait::eventually_slowly;
-use k8s_openapi::api::coordination::v1::Lease;
-use kube::Api;
 use rstest::rstest;
 
 use super::member_cluster::TIMEOUT;
@@ -27,8 +25,7 @@ async fn r16_leader_that_took_over_a_join_releases_the_lease_when_it_stops(#[cas
     case.recommend(3).await;
     env.wait_wanted("StatefulSet", "broker", 3).await;
     if crashes {
-        first.process.kill();
-        case.let_lease_expire().await;
+        env.crash(first).await;
     } else {
         first.process.terminate(TIMEOUT).await.unwrap();
     }
@@ -41,7 +38,7 @@ async fn r16_leader_that_took_over_a_join_releases_the_lease_when_it_stops(#[cas
     })
     .await;
     second.process.terminate(TIMEOUT).await.unwrap();
-    let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
+    let leases = env.leases();
     let lease = leases.get("metric-autoscaler").await.unwrap().spec.unwrap();
     assert_eq!(lease.holder_identity.unwrap_or_default(), "");
 }

@@ -247,12 +247,11 @@ async fn m13_uncommitted_leave_is_undone_after_the_status_is_lost(#[case] member
     let case = CrashCase::new("forgotten", 3, 15).await;
     let operator = case.operator("operator").await;
     case.before_the_commit().await;
-    operator.process.kill();
+    case.cluster.env.crash(operator).await;
     case.wipe_the_status().await;
     // Match the load to the member count, so that no new operation starts.
     case.recommend(members).await;
     case.cluster.env.scale_by_hand("StatefulSet", "broker", members).await;
-    case.let_lease_expire().await;
     let _next = case.operator("next").await;
     let undone = Ended::Aborted(AbortCause::Leftover);
     let result = case.cluster.result_text(Work::Leave(Leave::Gating), 3, 2, undone);

@@ -28,8 +28,7 @@ async fn moving(clients: u32) -> (CrashCase, Operator) {
 #[ignore = "slow: make test-membership"]
 async fn m24_each_movable_client_is_disconnected_before_the_commit_although_the_operator_is_killed() {
     let (case, operator) = moving(20).await;
-    operator.process.kill();
-    case.let_lease_expire().await;
+    case.cluster.env.crash(operator).await;
     let _next = case.operator_that_leads("next").await;
     case.cluster.wait_left(3).await;
     case.assert_ends_intact(2).await;

@@ -20,7 +20,7 @@ async fn m15_upgraded_operator_finishes_a_committed_leave_of_the_previous_versio
     let present = std::mem::replace(&mut case.cluster.env.program, previous.into());
     let operator = case.start_committed_leave(2).await;
     if crashes {
-        operator.process.kill();
+        case.cluster.env.crash(operator).await;
     } else {
         operator
             .process

@@ -78,7 +78,9 @@ fn delay_readiness(options: &mut SetOptions<'_>) {
 
 /// Runs the leaves without interruption, and returns the reference state. Kills the operator only in the steady state.
 async fn undisturbed(name: &str) -> (End, Measured) {
-    let case = CrashCase::with_options(name, MEMBERS, Cut::Killed.in_flight(), delay_readiness).await;
+    let case = CrashCase::with_options(name, MEMBERS, Cut::Killed.in_flight(), delay_readiness)
+        .await
+        .with_expiring_lease();
     let operator = case.operator("undisturbed").await;
     case.autoscale().await;
     for to in (LEFT..MEMBERS).rev() {
@@ -161,7 +163,9 @@ fn compare(outcomes: Vec<Outcome<'_>>, expected: &End) -> Measured {
 
 /// Removes one member per entry of `operations`, and interrupts the leader at each point of the entry.
 async fn walked(name: String, cut: Cut, operations: &[Vec<Point>], in_flight: u32) -> Result<Walked, WalkError> {
-    let case = CrashCase::with_options(&name, MEMBERS, in_flight, delay_readiness).await;
+    let case = CrashCase::with_options(&name, MEMBERS, in_flight, delay_readiness)
+        .await
+        .with_expiring_lease();
     let mut leader = case.operator("leader").await;
     case.autoscale().await;
     for (number, to) in (LEFT..MEMBERS).rev().enumerate() {

@@ -38,10 +38,8 @@ impl MonitoredNamespace {
             sender = Some((Prometheus::start(options).await.unwrap(), link));
         }
         env.source = Some(store.url());
-        // These are the defaults, which the other tests shorten.
-        let flags = ["--lease-duration=30", "--api-timeout=5"];
         Self {
-            operator: env.operator_with("operator", &flags).await,
+            operator: env.operator().await,
             env,
             store,
             sender,

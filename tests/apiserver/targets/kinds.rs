@@ -122,7 +122,7 @@ async fn r44_watch_of_a_kind_ends_when_its_last_autoscaler_is_paused_or_deleted(
     let env = TestEnv::new("unused-kind").await;
     create_custom_target(&env, "Star").await;
     env.set_load(300.0).await;
-    let operator = env.operator_with("operator", &["--lease-duration", "600"]).await;
+    let operator = env.operator().await;
     let has_ended = || async {
         let count = |requests: Vec<Request>| {
             requests

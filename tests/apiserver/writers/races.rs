@@ -6,7 +6,7 @@ use rstest::rstest;
 use serde_json::json;
 
 use crate::brokers;
-use crate::gated::{GatedEnv, LONG_TIMEOUTS};
+use crate::gated::GatedEnv;
 use crate::operator::Operator;
 use crate::test_env::assert_mentions;
 
@@ -27,7 +27,7 @@ async fn hold_first_write(kind: &str) -> (GatedEnv, Operator, Mark) {
         env.workload(kind, "web", 2).await;
     }
     let mark = env.mark();
-    let operator = env.operator_with("operator", &LONG_TIMEOUTS).await;
+    let operator = env.operator().await;
     // Allow only one scheduled evaluation, so that anything further is a reaction to the write's response.
     let spec = env
         .default_spec("")

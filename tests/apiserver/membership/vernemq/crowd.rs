@@ -89,7 +89,7 @@ async fn scale_down(brokers: &Brokers, groups: &[Devices; 3]) {
         traffic.outages.len() + traffic.offline.len() >= CLIENTS as usize / 3
     })
     .await;
-    operator.process.kill();
+    env.crash(operator).await;
     println!("the operator was killed after {:.0?}", began.elapsed());
     let _operator = env.operator().await;
 

@@ -66,7 +66,7 @@ async fn scale_up_and_down(brokers: &Brokers, devices: &Devices) {
         devices.traffic().outages.len() > reconnects
     })
     .await;
-    operator.process.kill();
+    env.crash(operator).await;
     let _operator = cluster.operator_with_credential("vernemq-api-key", KEY).await;
     cluster.wait_left(2).await;
     brokers.wait_members(1).await;

@@ -12,7 +12,6 @@ use autoscaler_testkit::kubelet::sets::SetOptions;
 use autoscaler_testkit::recorder::{Call, Callee, Held, RecordedApi};
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::wait::eventually_slowly;
-use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -35,6 +34,8 @@ pub(in super::super) struct CrashCase {
     pub(in super::super) cluster: MemberCluster,
     api: RecordedApi,
     record: Record,
+    /// The flags of every operator.
+    flags: &'static [&'static str],
     /// The profile's `inFlightSeconds`: how long after it was sent a request may still arrive.
     pub(super) in_flight: Duration,
     /// The messages that the brokers acknowledged.
@@ -61,6 +62,7 @@ impl CrashCase {
         let api = RecordedApi::start(cluster.env.plane, cluster.kubelet.log().clone());
         let mut case = Self {
             api,
+            flags: &[],
             record: Record::start(&cluster).await,
             cluster,
             in_flight: Duration::from_secs(in_flight.into()),
@@ -90,7 +92,13 @@ impl CrashCase {
         address.map(|address| Broker::at(address.into()))
     }
 
-    /// Starts an operator whose Lease is long enough for a busy machine, and short enough to wait for its expiry.
+    /// Gives the operators a Lease that expires soon, because the walk waits for that at each of its points.
+    pub(super) fn with_expiring_lease(mut self) -> Self {
+        self.flags = &["--lease-duration=15", "--api-timeout=2.5"];
+        self
+    }
+
+    /// Starts an operator whose requests are recorded.
     pub(in super::super) async fn operator(&self, name: &str) -> Operator {
         self.operator_with(name, &[]).await
     }
@@ -98,14 +106,14 @@ impl CrashCase {
     /// Starts an operator with additional flags.
     pub(in super::super) async fn operator_with(&self, name: &str, flags: &[&str]) -> Operator {
         let env = &self.cluster.env;
-        let flags = [&["--lease-duration", "15"], flags].concat();
+        let flags = [self.flags, flags].concat();
         env.start_operator_via(self.api.address(), name, &flags).await
     }
 
     /// Starts an operator, and waits until it holds the Lease.
     pub(in super::super) async fn operator_that_leads(&self, name: &str) -> Operator {
         let operator = self.operator(name).await;
-        let leases: Api<Lease> = Api::namespaced(self.cluster.env.client.clone(), &self.cluster.env.namespace);
+        let leases = self.cluster.env.leases();
         eventually_slowly(&format!("{name} leads"), TIMEOUT, || async {
             let lease = leases
                 .get("metric-autoscaler")
@@ -117,17 +125,6 @@ impl CrashCase {
         })
         .await;
         operator
-    }
-
-    /// Shortens the Lease to one second. This is safe only after its holder was killed.
-    pub(in super::super) async fn let_lease_expire(&self) {
-        let env = &self.cluster.env;
-        let leases: Api<Lease> = Api::namespaced(env.client.clone(), &env.namespace);
-        let soon = Patch::Merge(json!({"spec": {"leaseDurationSeconds": 1}}));
-        leases
-            .patch("metric-autoscaler", &PatchParams::default(), &soon)
-            .await
-            .unwrap();
     }
 
     /// Creates an autoscaler with this case's profile, and a load that matches the current member count.

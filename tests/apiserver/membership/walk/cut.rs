@@ -94,7 +94,6 @@ impl Cut {
     ) -> Result<(Operator, Instant), String> {
         if self == Self::Killed {
             leader.process.kill();
-            case.let_lease_expire().await;
             return Ok((case.operator(name).await, Instant::now()));
         }
         leader.process.pause().map_err(|error| error.to_string())?;

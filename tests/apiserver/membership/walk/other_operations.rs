@@ -74,7 +74,7 @@ impl Work {
             Self::Join | Self::Withdrawal => 2,
             Self::Abort | Self::Forgetting => 3,
         };
-        let case = CrashCase::new(name, members, in_flight).await;
+        let case = CrashCase::new(name, members, in_flight).await.with_expiring_lease();
         let env = &case.cluster.env;
         if self == Self::Forgetting {
             case.cluster.grant_cluster_permissions().await;
