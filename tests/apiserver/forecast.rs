@@ -30,7 +30,7 @@ async fn with_daily_step(name: &str, minutes: u64) -> TestEnv {
         }
     };
     let options = PrometheusOptions::default().with_history("load{part=\"history\"}", WEEK, MINUTE, load);
-    let env = TestEnv::with_prometheus(name, options).await;
+    let env = TestEnv::with_prometheus(name, options.with_scrapes_after_history()).await;
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 1).await;
     env

@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 
 use crate::busy_pods::workers::{JOBS, Workers};
 use crate::plugin::as_admin;
-use crate::shared::plane;
 use crate::targets::rollout::set_node_selector;
 use crate::test_env::{Operator, TestEnv, assert_contains, assert_mentions};
 
@@ -224,7 +223,6 @@ async fn r39_worker_that_is_not_scraped_counts_as_fully_loaded() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r39_late_arrivals_count_in_full() {
-    plane().await;
     let late = (Duration::from_mins(30), Duration::from_mins(2));
     let options =
         PrometheusOptions::default().with_history_until("jobs_total", late, SCRAPE, |age| 8.0 * age.as_secs_f64());
@@ -240,10 +238,9 @@ async fn r39_late_arrivals_count_in_full() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r39_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
-    plane().await;
     let old = r#"waiting{job="exporter",instance="old:80",pod="exporter-old"}"#;
     let options = PrometheusOptions::default().with_history(old, Duration::from_hours(1), SCRAPE, |_| 360.0);
-    let env = TestEnv::with_prometheus("queue-doubled", options).await;
+    let env = TestEnv::with_prometheus("queue-doubled", options.with_scrapes_after_history()).await;
     set(&env, "running", 1.0).await;
     env.workload("Deployment", "web", 1).await;
     let more = json!({"queue": {"waiting": "sum(waiting)"}});

@@ -10,7 +10,6 @@ use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::shared::plane;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
@@ -38,25 +37,24 @@ enum Pod {
     DownForAnHour,
 }
 
-/// Backfills six hours of ten pods with 50 series each, and unrelated scrape targets that are down. The samples reach
-/// into the future, so that they do not become late during the test.
+/// Backfills six hours of ten pods with 50 series each, and unrelated scrape targets that are down.
 fn with_ten_pods(last: Pod, others_down: u32) -> PrometheusOptions {
-    let all_along = (6 * HOUR, HOUR / 4);
+    let all_along = 6 * HOUR;
     let mut options = PrometheusOptions::default();
     for other in 0..others_down {
         let up = format!(r#"up{{job="other",instance="https://host-{other}.example.com/health"}}"#);
-        options = options.with_history_ahead(up, (HOUR / 4, HOUR / 4), SCRAPE, |_| 0.0);
+        options = options.with_history(up, HOUR / 4, SCRAPE, |_| 0.0);
     }
     for pod in 0..10 {
         let state = if pod == 9 { last } else { Pod::Healthy };
         let labels = format!(r#"job="web",instance="web-{pod}:80",pod="web-{pod}""#);
         let is_up = move |age| f64::from(state != Pod::DownForAnHour || age <= 5 * HOUR);
-        options = options.with_history_ahead(format!("up{{{labels}}}"), all_along, SCRAPE, is_up);
+        options = options.with_history(format!("up{{{labels}}}"), all_along, SCRAPE, is_up);
         for path in 0..50 {
             let series = format!(r#"http_requests_total{{{labels},path="{path}"}}"#);
             let requests = |age: Duration| age.as_secs_f64();
             options = match state {
-                Pod::Healthy => options.with_history_ahead(series, all_along, SCRAPE, requests),
+                Pod::Healthy => options.with_history(series, all_along, SCRAPE, requests),
                 Pod::DownForAnHour => options.with_history_until(series, (6 * HOUR, HOUR), SCRAPE, requests),
                 Pod::WithoutSeries => options,
             };
@@ -134,12 +132,9 @@ async fn r4_missing_result_reads_the_last_six_hours_only_once_in_five_minutes() 
 
 /// Starts an autoscaler with a forecast over `series` counters that Prometheus has had for a week.
 async fn forecasting(series: u32, mut options: PrometheusOptions) -> TestEnv {
-    plane().await;
     for number in 0..series {
         let name = format!(r#"http_requests_total{{pod="{}",path="{}"}}"#, number / 50, number % 50);
-        options = options.with_history_ahead(name, (172 * HOUR, HOUR), Duration::from_mins(4), |age| {
-            age.as_secs_f64()
-        });
+        options = options.with_history(name, 172 * HOUR, Duration::from_mins(4), |age| age.as_secs_f64());
     }
     let env = TestEnv::with_prometheus("forecast-wide", options).await;
     env.workload("Deployment", "web", 1).await;

@@ -74,8 +74,10 @@ impl TestEnv {
 
     /// Creates an environment with its own Prometheus, which the test can kill or backfill.
     pub(crate) async fn with_prometheus(name: &str, options: PrometheusOptions) -> Self {
+        // The backfilled samples would age while the control plane starts.
+        let plane = plane().await;
         let own = Arc::new(Prometheus::start(options).await.unwrap());
-        Self::over(plane().await, name, own).await
+        Self::over(plane, name, own).await
     }
 
     async fn over(plane: &'static ControlPlane, name: &str, prometheus: Arc<Prometheus>) -> Self {

@@ -11,7 +11,6 @@ use kube::api::{Patch, PatchParams};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::shared::plane;
 use crate::test_env::{DEADLINE, LOAD, TestEnv, mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
@@ -30,10 +29,9 @@ fn scaling_on(query: &str, target: &Value) -> Value {
 /// Starts a Prometheus in which `load` has had this value for three days, and has just ended. The test's exporter then
 /// replaces the exporter of that series.
 async fn with_ended_exporter(name: &str, value: f64) -> TestEnv {
-    plane().await;
     let series = r#"load{job="exporter",instance="old:80",pod="exporter-old"}"#;
     let options = PrometheusOptions::default().with_history(series, Duration::from_hours(72), SCRAPE, move |_| value);
-    TestEnv::with_prometheus(name, options).await
+    TestEnv::with_prometheus(name, options.with_scrapes_after_history()).await
 }
 
 async fn replace_exporter(env: &TestEnv, value: f64) {
@@ -145,7 +143,6 @@ async fn r2_ratio_of_selectors_with_different_delays_follows_its_true_value(
     #[case] load: [f64; 2],
     #[case] expected: u32,
 ) {
-    plane().await;
     let changed = if query.contains("rate") { 3 * MINUTE } else { MINUTE };
     let options = with_load(PrometheusOptions::default(), "late", 2 * MINUTE, load, changed);
     let options = with_load(options, "prompt", Duration::ZERO, load, changed);

@@ -234,7 +234,7 @@ async fn r2_scrape_target_that_had_series_is_found_among_hundreds_that_are_down(
 
 #[tokio::test]
 async fn r1_reused_probe_of_the_last_hours_does_not_hide_a_series_that_has_come_and_gone_since() {
-    let server = Server::start(two_pods().0).await.unwrap();
+    let server = Server::start(two_pods().0.with_scrapes_after_history()).await.unwrap();
     let exporter = Exporter::start();
     exporter.fail(true);
     server.add_target("late", exporter.address(), &[]).unwrap();
@@ -280,8 +280,9 @@ async fn r2_query_is_evaluated_at_the_newest_sample_if_samples_are_late() {
         .pod("web-1", (LONG_AGO, 2))
         .start()
         .await;
-    source.both_are("Fresh", &context("web", 2)).await;
+    assert_eq!(outcome(&source.check("sum(load)", &context("web", 2)).await), "Fresh");
     let rate = source.check("sum(rate(requests[5m]))", &context("web", 2)).await;
+    assert_eq!(outcome(&rate), "Fresh LateSamples");
     let [
         Cause::LateSamples {
             result: Some(result), ..

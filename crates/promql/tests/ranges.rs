@@ -21,22 +21,22 @@ async fn start() -> (Server, Prometheus) {
         let step = Duration::from_secs(seconds);
         for instance in 0..3 {
             let series = |name: &str| format!(r#"{name}{{job="{job}",instance="{instance}"}}"#);
-            let span = (minutes(60) + step * instance / 3, minutes(15));
+            let span = minutes(60) + step * instance / 3;
             options = options
-                .with_history_ahead(series(job), span, step, count)
-                .with_history_ahead(series(&format!("{job}_sum")), span, step, count)
-                .with_history_ahead(series(&format!("{job}_count")), span, step, count)
-                .with_history_until(series(&format!("{job}_late")), (span.0, minutes(2)), step, count)
-                .with_history_until(series(&format!("{job}_ended")), (span.0, minutes(20)), step, count)
-                .with_history_ahead(series("mixed"), span, step, count)
-                .with_history_ahead(series("some_rare"), span, step, count)
-                .with_history_ahead(
+                .with_history(series(job), span, step, count)
+                .with_history(series(&format!("{job}_sum")), span, step, count)
+                .with_history(series(&format!("{job}_count")), span, step, count)
+                .with_history_until(series(&format!("{job}_late")), (span, minutes(2)), step, count)
+                .with_history_until(series(&format!("{job}_ended")), (span, minutes(20)), step, count)
+                .with_history(series("mixed"), span, step, count)
+                .with_history(series("some_rare"), span, step, count)
+                .with_history(
                     series("some_rare").replace('}', r#",code="500"}"#),
                     span,
                     minutes(4),
                     count,
                 )
-                .with_history_ahead(series("up"), span, step, |_| 1.0);
+                .with_history(series("up"), span, step, |_| 1.0);
         }
     }
     let options = options.with_history(r#"begun{job="slow",instance="0"}"#, Duration::ZERO, minutes(1), count);

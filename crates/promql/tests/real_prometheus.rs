@@ -27,10 +27,7 @@ fn steadily(age: Duration) -> f64 {
     100.0 * age.as_secs_f64()
 }
 
-/// Returns six minutes of history for these pods, with one sample a second.
-///
-/// That fills a range of five minutes. More history would make the earlier range look fuller than the current one on a
-/// slow machine, where a minute may pass before the first query.
+/// Returns six minutes of history for these pods, with one sample a second. That fills a range of five minutes.
 fn with_pods(pods: &[&str]) -> PrometheusOptions {
     pods.iter().fold(PrometheusOptions::default(), |options, pod| {
         options.with_history(requests(pod), Duration::from_mins(6), SECOND, steadily)
@@ -45,7 +42,6 @@ fn query(text: &str) -> PlannedQuery {
     PlannedQuery::new(text, None)
 }
 
-/// A rate whose range is long enough for a slow machine, because the history ends when the server starts.
 const PER_SECOND: &str = "sum(rate(requests_total[5m]))";
 /// A rate with a short range, for effects that a long range would hide.
 const SHORT_RATE: &str = "sum(rate(requests_total[1m]))";
@@ -77,13 +73,13 @@ async fn r1_r2_complete_and_fresh_series_give_a_probed_reading() {
         panic!("expected a Fresh reading");
     };
     assert_eq!(evidence, Evidence::Probed);
-    assert!((100.0..=210.0).contains(&value.as_f64()), "{value}");
+    assert!((199.0..=201.0).contains(&value.as_f64()), "{value}");
 }
 
 /// The series are also scraped live, so that they end with a staleness marker, like those of a real scrape target.
 #[tokio::test]
 async fn r2_series_that_ends_while_its_scrape_target_is_up_is_not_data_loss() {
-    let server = start(with_pods(&["web-0", "web-1"])).await;
+    let server = start(with_pods(&["web-0", "web-1"]).with_scrapes_after_history()).await;
     let exporter = Exporter::start();
     for pod in ["web-0", "web-1"] {
         exporter.set_rate(&requests(pod), 100.0);
@@ -101,7 +97,7 @@ async fn r2_series_that_ends_while_its_scrape_target_is_up_is_not_data_loss() {
 async fn r2_scrape_target_that_is_down_for_longer_than_the_lookback_is_still_data_loss() {
     let gone = (Duration::from_mins(30), Duration::from_mins(12));
     let options = with_pods(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily);
-    let server = start(options).await;
+    let server = start(options.with_scrapes_after_history()).await;
     let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
     assert!(
         matches!(
@@ -231,7 +227,7 @@ async fn r1_sample_age_is_measured_at_the_offset_of_the_selector() {
 /// Only the workload's scrape fails. Another scrape target is still up, so Prometheus itself looks healthy.
 #[tokio::test]
 async fn r4_missing_result_counts_as_zero_only_after_the_scrape_target_recovers() {
-    let server = start(with_pods(&["web-0"])).await;
+    let server = start(with_pods(&["web-0"]).with_scrapes_after_history()).await;
     let (web, other) = (Exporter::start(), Exporter::start());
     web.set_rate(&requests("web-0"), 100.0);
     let instance = [("instance", "web-0")];

@@ -83,7 +83,7 @@ impl Exported {
     /// Adds the history of every series to `options`, and resets the exporters' counters to zero. Prometheus treats the
     /// drop as a counter reset, so a rate across history and live samples is correct.
     pub(super) fn with_backfill(&self, options: PrometheusOptions) -> PrometheusOptions {
-        let mut options = options;
+        let mut options = options.with_scrapes_after_history();
         for target in &self.targets {
             for series in &target.series {
                 let exposed = text(&series.name, &series.labels);

@@ -134,7 +134,7 @@ async fn r4_empty_result_is_not_read_as_zero_while_its_scrape_target_is_down() {
     let load = shop("load", "a");
     let options = PrometheusOptions::default();
     let options = options.with_history(load.clone(), Duration::from_mins(10), Duration::from_secs(1), |_| 300.0);
-    let env = TestEnv::with_prometheus("zero-down", options).await;
+    let env = TestEnv::with_prometheus("zero-down", options.with_scrapes_after_history()).await;
     let exporter = Exporter::start();
     exporter.set(&load, 300.0);
     let address = exporter.address();

@@ -112,7 +112,7 @@ async fn r2_failing_scrape_target_blocks_only_scale_down() {
         options.with_history(shop("load", instance), TEN_MINUTES, SECOND, |_| 150.0)
     };
     let options = ["a", "b"].into_iter().fold(PrometheusOptions::default(), known);
-    let env = TestEnv::with_prometheus("half", options).await;
+    let env = TestEnv::with_prometheus("half", options.with_scrapes_after_history()).await;
     let second = Exporter::start();
     env.exporter.set(&shop("load", "a"), 150.0);
     second.set(&shop("load", "b"), 150.0);

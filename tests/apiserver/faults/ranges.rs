@@ -10,19 +10,17 @@ use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::shared::plane;
 use crate::test_env::{DEADLINE, TestEnv};
 
-const SPAN: (Duration, Duration) = (Duration::from_mins(30), Duration::from_mins(15));
+const SPAN: Duration = Duration::from_mins(30);
 
 /// Starts a Prometheus with a counter `requests` of 290 a second and a constant one `idle`, both from one scrape target.
 async fn scraped_every(seconds: u64) -> TestEnv {
-    plane().await;
     let step = Duration::from_secs(seconds);
     let options = PrometheusOptions::default()
-        .with_history_ahead(r#"requests{job="web"}"#, SPAN, step, |age| 290.0 * age.as_secs_f64())
-        .with_history_ahead(r#"idle{job="web"}"#, SPAN, step, |_| 0.0)
-        .with_history_ahead(r#"up{job="web"}"#, SPAN, step, |_| 1.0);
+        .with_history(r#"requests{job="web"}"#, SPAN, step, |age| 290.0 * age.as_secs_f64())
+        .with_history(r#"idle{job="web"}"#, SPAN, step, |_| 0.0)
+        .with_history(r#"up{job="web"}"#, SPAN, step, |_| 1.0);
     TestEnv::with_prometheus("ranges", options).await
 }
 
@@ -102,7 +100,6 @@ fn set_scrape_interval(env: &TestEnv, interval: &str) {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
-    plane().await;
     let env = TestEnv::with_prometheus("slower", PrometheusOptions::default()).await;
     let exporters = [(); 6].map(|()| Exporter::start());
     for exporter in &exporters {
@@ -289,7 +286,6 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
 #[tokio::test]
 #[ignore = "needs Prometheus 3: make test-extended"]
 async fn r37_late_samples_do_not_hide_a_doubled_load_at_the_minimum() {
-    plane().await;
     let options = PrometheusOptions::default().with_arg("--web.enable-otlp-receiver");
     let env = TestEnv::with_prometheus("late", options).await;
     let sender = OtlpSender::start(&env.prometheus.url(), Duration::from_secs(12));

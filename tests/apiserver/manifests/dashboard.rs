@@ -65,7 +65,12 @@ pub(crate) async fn all_show_something(env: &TestEnv, queries: &[Query]) {
 #[ignore = "slow: make test-extended"]
 async fn every_dashboard_panel_has_data() {
     let (days, minute) = (Duration::from_hours(3 * 24), Duration::from_mins(1));
-    let options = PrometheusOptions::default().with_history("load{part=\"history\"}", days, minute, |_| 300.0);
+    let options = PrometheusOptions::default().with_scrapes_after_history().with_history(
+        "load{part=\"history\"}",
+        days,
+        minute,
+        |_| 300.0,
+    );
     let env = TestEnv::with_prometheus("dashboard", options).await;
     env.workload("Deployment", "web", 1).await;
     env.set_load(300.0).await;

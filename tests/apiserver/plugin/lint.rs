@@ -77,9 +77,9 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
 
 #[tokio::test]
 async fn r42_lint_says_which_range_to_write() {
-    let span = (Duration::from_hours(1), Duration::from_mins(15));
+    let span = Duration::from_hours(1);
     let count = |age: Duration| age.as_secs_f64();
-    let options = PrometheusOptions::default().with_history_ahead("hits_total", span, Duration::from_secs(15), count);
+    let options = PrometheusOptions::default().with_history("hits_total", span, Duration::from_secs(15), count);
     let server = Prometheus::start(options).await.unwrap();
     for (range, expected, terms) in [
         ("5m", 0, ["findings: 0", "[1m] is enough"]),

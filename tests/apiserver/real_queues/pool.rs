@@ -52,7 +52,7 @@ impl Pool {
     /// A subquery looks five minutes further back than its range, which cannot be scaled. The data checks would block
     /// a scale-down until Prometheus is that old, so the series of the running jobs get a past without jobs.
     pub(super) async fn start(system: System, replicas: u32) -> Self {
-        let mut options = PrometheusOptions::default();
+        let mut options = PrometheusOptions::default().with_scrapes_after_history();
         for (exporter, running) in system.running_series() {
             let labels = format!(r#"job="{exporter}",instance="{exporter}",pod="{exporter}",namespace="{SHOP}""#);
             let (past, step) = (Duration::from_mins(15), Duration::from_secs(INTERVAL));

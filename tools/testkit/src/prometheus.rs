@@ -26,6 +26,9 @@ use history::History;
 /// bind.
 const ATTEMPTS: usize = 3;
 
+/// How far the samples of a live series reach into the future.
+const AHEAD: Duration = Duration::from_mins(20);
+
 /// The timeout of [`Prometheus::wait_for`], which covers many one-second scrapes.
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -56,6 +59,7 @@ pub struct PrometheusOptions {
     sections: Map<String, Value>,
     arguments: Vec<String>,
     history: Vec<History>,
+    scrapes_after_history: bool,
 }
 
 impl Default for PrometheusOptions {
@@ -68,6 +72,7 @@ impl Default for PrometheusOptions {
             sections,
             arguments,
             history,
+            scrapes_after_history: false,
         }
     }
 }
@@ -108,8 +113,8 @@ impl PrometheusOptions {
         self
     }
 
-    /// Backfills a series from `ago` until now, with a sample every `step`. `value` receives the time since the first
-    /// sample.
+    /// Backfills a live series that began `ago` before the server's start, with a sample every `step`. `value` receives
+    /// the time since the first sample. The samples reach into the future, so that they do not age during a slow test.
     #[must_use]
     pub fn with_history(
         self,
@@ -122,6 +127,7 @@ impl PrometheusOptions {
     }
 
     /// Backfills a series that ended `until` ago without a staleness marker, as after an outage of Prometheus itself.
+    /// If `until` is zero, the series is live.
     #[must_use]
     pub fn with_history_until(
         mut self,
@@ -130,26 +136,21 @@ impl PrometheusOptions {
         step: Duration,
         value: impl Fn(Duration) -> f64,
     ) -> Self {
-        self.history.push(History::sampled(
-            series.into(),
-            (ago, ago.saturating_sub(until)),
-            step,
-            value,
-        ));
+        let length = if until.is_zero() {
+            ago + AHEAD
+        } else {
+            ago.saturating_sub(until)
+        };
+        self.history
+            .push(History::sampled(series.into(), (ago, length), step, value));
         self
     }
 
-    /// Backfills a series that continues for `ahead` after now, so that it stays fresh without a scrape.
+    /// Ends all backfilled series at the server's start. A test that also scrapes needs this, because Prometheus rejects
+    /// a sample that is older than the last backfilled one.
     #[must_use]
-    pub fn with_history_ahead(
-        mut self,
-        series: impl Into<String>,
-        (ago, ahead): (Duration, Duration),
-        step: Duration,
-        value: impl Fn(Duration) -> f64,
-    ) -> Self {
-        self.history
-            .push(History::sampled(series.into(), (ago, ago + ahead), step, value));
+    pub fn with_scrapes_after_history(mut self) -> Self {
+        self.scrapes_after_history = true;
         self
     }
 }
@@ -183,7 +184,7 @@ impl Prometheus {
         let directory = scratch.path();
         let data = directory.join("data");
         let targets = ScrapeTargets::create(directory.join("targets"))?;
-        history::write(options.versions, directory, &data, &options.history).await?;
+        history::write(options, directory, &data).await?;
         let configuration = options
             .configuration
             .clone()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use autoscaler_core::{Cause, Replicas};
+use autoscaler_core::Replicas;
 use autoscaler_promql::{Checked, PlannedQuery, PodNames, ProbeContext, Prometheus, Workload};
 use jiff::SignedDuration;
 use tokio::time::Instant;
@@ -40,11 +40,8 @@ pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: 
 }
 
 /// Returns the reading's state and the kinds of its causes, without the numbers that depend on the clock.
-///
-/// It omits corrections for late samples, because a slow test machine makes the backfilled samples late.
 pub(crate) fn outcome(checked: &Checked) -> String {
     let causes = checked.causes.iter();
-    let causes = causes.filter(|cause| !matches!(cause, Cause::LateSamples { result: Some(_), .. }));
     causes.fold(checked.reading.class().as_str().to_owned(), |text, cause| {
         let kind: String = format!("{cause:?}")
             .chars()

@@ -8,48 +8,42 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::process::Command;
 
-use super::PrometheusError;
-use crate::binaries::{Program, Versions};
+use super::{PrometheusError, PrometheusOptions};
+use crate::binaries::Program;
 
 /// Past samples of one series.
 #[derive(Debug, Clone)]
 pub(super) struct History {
     series: String,
-    /// The samples, with timestamps in milliseconds as Prometheus stores them.
-    samples: Vec<(u128, f64)>,
+    /// The time from the first sample to the server's start.
+    ago: Duration,
+    /// Each sample's time since the first one, and its value.
+    samples: Vec<(Duration, f64)>,
 }
 
 impl History {
-    /// Samples `value` every `step`, from `ago` before now, for `length`.
+    /// Samples `value` every `step`, from `ago` before the server's start, for `length`.
     pub(super) fn sampled(
         series: String,
         (ago, length): (Duration, Duration),
         step: Duration,
         value: impl Fn(Duration) -> f64,
     ) -> Self {
-        let start = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default()
-            .saturating_sub(ago);
         let ages = (0..).map(|number| step * number).take_while(|age| *age <= length);
-        let samples = ages.map(|age| ((start + age).as_millis(), value(age))).collect();
-        Self { series, samples }
+        let samples = ages.map(|age| (age, value(age))).collect();
+        Self { series, ago, samples }
     }
 }
 
 /// Writes blocks into `data`, before the server is started.
-pub(super) async fn write(
-    versions: Versions,
-    directory: &Path,
-    data: &Path,
-    history: &[History],
-) -> Result<(), PrometheusError> {
-    if history.is_empty() {
+pub(super) async fn write(options: &PrometheusOptions, directory: &Path, data: &Path) -> Result<(), PrometheusError> {
+    if options.history.is_empty() {
         return Ok(());
     }
-    let promtool = versions.locate(Program::Promtool)?;
+    let promtool = options.versions.locate(Program::Promtool)?;
     let file = directory.join("history.txt");
-    fs::write(&file, open_metrics(history))?;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    fs::write(&file, open_metrics(options, now))?;
     let mut command = Command::new(promtool);
     command
         // Use few large blocks, because promtool reads the whole text once per block.
@@ -71,8 +65,9 @@ pub(super) async fn write(
 }
 
 /// Renders the samples as `OpenMetrics` text, which requires the series of one metric to be adjacent.
-fn open_metrics(history: &[History]) -> String {
-    let by_series: BTreeMap<(&str, &str), &History> = history
+fn open_metrics(options: &PrometheusOptions, now: Duration) -> String {
+    let by_series: BTreeMap<(&str, &str), &History> = options
+        .history
         .iter()
         .map(|history| {
             (
@@ -84,10 +79,13 @@ fn open_metrics(history: &[History]) -> String {
         })
         .collect();
     let mut text = String::new();
-    for History { series, samples } in by_series.values() {
-        for (milliseconds, value) in samples {
-            let (seconds, rest) = (milliseconds / 1000, milliseconds % 1000);
-            let _ = writeln!(text, "{series} {value} {seconds}.{rest:03}");
+    for History { series, ago, samples } in by_series.values() {
+        for (age, value) in samples {
+            if options.scrapes_after_history && age > ago {
+                break;
+            }
+            let time = now.saturating_sub(*ago) + *age;
+            let _ = writeln!(text, "{series} {value} {}.{:03}", time.as_secs(), time.subsec_millis());
         }
     }
     text.push_str("# EOF\n");
@@ -100,18 +98,12 @@ mod tests {
 
     #[test]
     fn backfilled_samples_are_rendered_as_openmetrics_grouped_by_metric_name() {
-        let past = |series: &str| {
-            let minute = Duration::from_mins(1);
-            let mut history = History::sampled(series.to_owned(), (2 * minute, 2 * minute), minute, |age| {
-                age.as_secs_f64()
-            });
-            let start = history.samples[0].0;
-            for (milliseconds, _) in &mut history.samples {
-                *milliseconds -= start - 1_700_000_000_250;
-            }
-            history
-        };
-        let text = open_metrics(&[past(r#"a{x="1"}"#), past("a_b"), past(r#"a{x="0"}"#)]);
+        let minute = Duration::from_mins(1);
+        let mut options = PrometheusOptions::default().with_scrapes_after_history();
+        for series in [r#"a{x="1"}"#, "a_b", r#"a{x="0"}"#] {
+            options = options.with_history(series, 2 * minute, minute, |age| age.as_secs_f64());
+        }
+        let text = open_metrics(&options, Duration::from_millis(1_700_000_120_250));
         let block =
             |series| format!("{series} 0 1700000000.250\n{series} 60 1700000060.250\n{series} 120 1700000120.250\n");
         assert_eq!(
