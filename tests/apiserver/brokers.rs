@@ -1,9 +1,7 @@
 //! `Broker`, a custom resource with a scale subresource and no controller, for use as a scale target.
 
-use std::time::Duration;
-
 use autoscaler_testkit::plane::ControlPlane;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
@@ -48,7 +46,7 @@ pub(crate) async fn install_as(plane: &ControlPlane, kind: &str) {
         .replace("name: v1", &format!("name: {version}"));
     plane.apply(&definition).await.unwrap();
     let resource = format!("{}s.{group}", kind.to_lowercase());
-    eventually(&format!("{resource} are served"), Duration::from_secs(30), || async {
+    eventually(&format!("{resource} are served"), DEADLINE, || async {
         let listed = plane.kubectl(&["get", &resource]).await.unwrap();
         listed.success.then_some(()).ok_or(listed.stderr)
     })

@@ -2,7 +2,6 @@
 //! preloads a library.
 
 use std::fs;
-use std::time::Duration;
 
 use tokio::process::Command;
 
@@ -33,7 +32,7 @@ async fn r17_operator_shuts_down_for_a_restart_once_its_nodes_clock_is_corrected
     env.wait_condition("web", "ScalingLimited", "True", "ClockSkew").await;
 
     fs::remove_file(&wrong).unwrap();
-    let exit = skewed.process.wait_exit(Duration::from_secs(80) + DEADLINE).await;
+    let exit = skewed.process.wait_exit(DEADLINE).await;
     assert_eq!(exit.expect("the operator exits").code(), Some(1));
     assert_contains(&skewed.process.log_tail(1), "clock");
     let holder = env.typed("get leases -o jsonpath={..holderIdentity}", "").await;

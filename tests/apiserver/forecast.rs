@@ -50,8 +50,7 @@ async fn r33_operator_scales_up_before_a_daily_step_and_a_replay_makes_the_same_
     env.prometheus.add_target("operator", operator.address, &[]).unwrap();
     env.wait_condition("web", "ForecastAvailable", "True", "ForecastComputed")
         .await;
-    env.wait_wanted_within("Deployment", "web", 4, DEADLINE + 2 * MINUTE)
-        .await;
+    env.wait_wanted("Deployment", "web", 4).await;
     env.wait_summary_mentions("web", &["forecast 400", "100 now", "300"])
         .await;
 

@@ -5,7 +5,7 @@ mod handover;
 mod interrupted;
 pub(crate) mod restart;
 
-use std::time::Duration;
+use autoscaler_testkit::wait::DEADLINE;
 
 use crate::operator::Operator;
 use crate::test_env::TestEnv;
@@ -24,7 +24,7 @@ impl Stop {
     async fn apply(self, env: &TestEnv, operator: Operator) {
         match self {
             Self::Terminated => {
-                let ended = operator.process.terminate(Duration::from_mins(1)).await;
+                let ended = operator.process.terminate(DEADLINE).await;
                 assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
             }
             Self::Killed => env.crash(operator).await,

@@ -135,7 +135,7 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
     operator.wait_evaluations(2).await;
     join_all(pods.iter().map(|pod| set(&env, pod, 40.0))).await;
     // If one scrape has seen only some of the new values, a second scale-down waits a minute for new samples.
-    env.wait_wanted_within(kind, "web", 2, DEADLINE * 3).await;
+    env.wait_wanted(kind, "web", 2).await;
     env.wait_replicas(kind, "web", 2).await;
     env.wait_status("web", "the average of the remaining pods", |status| {
         (status.targets.as_deref() == Some("40/100 (avg)")).then_some(())
@@ -212,7 +212,7 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     let _operator = env.operator().await;
     // The first scale-down removes two pods. The remaining pods still read 40, which calls for another one.
     autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
-    let (message, until) = eventually_slowly("the first scale-down has happened", DEADLINE * 2, || async {
+    let (message, until) = eventually_slowly("the first scale-down has happened", DEADLINE, || async {
         let status = env.status("web").await;
         let limited = status
             .conditions
@@ -226,5 +226,5 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     assert_mentions(&message, &["load"]);
     assert!(until.is_some());
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
-    env.wait_wanted_within("StatefulSet", "web", 1, DEADLINE * 3).await;
+    env.wait_wanted("StatefulSet", "web", 1).await;
 }

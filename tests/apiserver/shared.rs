@@ -1,12 +1,11 @@
 //! The control plane that the tests share, and the paths of files in the repository.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 pub(crate) use acceptance::repository;
 use autoscaler_api::MetricAutoscaler;
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use kube::Api;
 use kube::api::ListParams;
 use tokio::sync::OnceCell;
@@ -34,7 +33,7 @@ pub(crate) async fn install(plane: &ControlPlane) {
     }
     let autoscalers: Api<MetricAutoscaler> = Api::all(plane.client_as_admin());
     let one = ListParams::default().limit(1);
-    eventually("the CRD is served", Duration::from_secs(30), || autoscalers.list(&one)).await;
+    eventually("the CRD is served", DEADLINE, || autoscalers.list(&one)).await;
 }
 
 /// Returns the path of the released `MetricAutoscaler` CRD.

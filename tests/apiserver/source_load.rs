@@ -92,7 +92,7 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
     let fields = json!({"metrics": [metric(query)], "behavior": window, "intervalSeconds": interval});
     env.create(&env.beta("StatefulSet", "web", fields)).await;
     let sent = || env.proxy.queries().iter().filter(|sent| *sent == query).count();
-    eventually("a window of evaluations", 4 * DEADLINE, || async { sent() > 20 }).await;
+    eventually("a window of evaluations", DEADLINE, || async { sent() > 20 }).await;
     drop(operator);
     let evaluations = f64::from(u32::try_from(sent()).unwrap());
     let of_probes = (samples_read(&env).await - before - of_query) / evaluations - of_query;
@@ -186,7 +186,7 @@ async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_promethe
     };
     let before = peak();
     let _operator = env.operator().await;
-    let reason = eventually_slowly("the history is read", 10 * DEADLINE, || async {
+    let reason = eventually_slowly("the history is read", Duration::from_mins(10), || async {
         let mut conditions = env.status("web").await.conditions.into_iter();
         let reason = conditions.find(|condition| condition.type_ == "ForecastAvailable");
         let reason = reason.map(|condition| condition.reason);

@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::operator::SHORT_API_TIMEOUT;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
-/// The minute of R43, plus the usual deadline.
+/// Twice the minute within which R43 promises a recovery.
 const RECOVERY: Duration = Duration::from_mins(2);
 
 async fn count(env: &TestEnv, mark: Mark, verb: &str, resource: &str) -> usize {

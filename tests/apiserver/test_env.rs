@@ -4,7 +4,6 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 
 use autoscaler_api::{KIND, MetricAutoscaler, MetricAutoscalerStatus};
 use autoscaler_testkit::audit::{AuditLog, Mark};
@@ -14,6 +13,7 @@ use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+pub(crate) use autoscaler_testkit::wait::DEADLINE;
 use autoscaler_testkit::wait::eventually;
 use jiff::Timestamp;
 use k8s_openapi::api::autoscaling::v1::Scale;
@@ -25,9 +25,6 @@ use tokio::sync::OnceCell;
 
 pub(crate) use crate::operator::Operator;
 use crate::shared::{operator_binary, plane, rbac_file};
-
-/// The default timeout of a wait. It is generous because the machine may be busy.
-pub(crate) const DEADLINE: Duration = Duration::from_mins(1);
 
 /// The name of the one metric that most tests use.
 pub(crate) const LOAD: &str = "load";
@@ -366,14 +363,9 @@ impl TestEnv {
 
     /// Waits until a workload's `spec.replicas` equals `replicas`, whether or not its pods are Ready.
     pub(crate) async fn wait_wanted(&self, kind: &str, name: &str, replicas: u32) {
-        self.wait_wanted_within(kind, name, replicas, DEADLINE).await;
-    }
-
-    /// Waits like [`Self::wait_wanted`], for a change that a rule delays beyond the usual deadline.
-    pub(crate) async fn wait_wanted_within(&self, kind: &str, name: &str, replicas: u32, deadline: Duration) {
         eventually(
             &format!("{kind} {name} has spec.replicas {replicas}"),
-            deadline,
+            DEADLINE,
             || async {
                 let desired = self.replicas(kind, name).await;
                 (desired == replicas).then_some(()).ok_or(format!("{desired}"))

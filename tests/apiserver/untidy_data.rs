@@ -76,11 +76,11 @@ async fn r2a_doubled_data_in_a_rollout_does_not_raise_the_forecast() {
     replace_exporter(&env, 6.0).await;
     let minute = || Timestamp::now().as_second() / 60;
     let doubled_in = minute();
-    eventually("the next minute", DEADLINE + MINUTE, || async { minute() > doubled_in }).await;
+    eventually("the next minute", DEADLINE, || async { minute() > doubled_in }).await;
     operator.wait_evaluations(4).await;
     assert_eq!(env.replicas("Deployment", "web").await, 6);
     // A changed value reaches the status only when the stored status is a minute old (R24).
-    eventually("the summary shows the doubled value", DEADLINE + MINUTE, || async {
+    eventually("the summary shows the doubled value", DEADLINE, || async {
         let summary = env.status("web").await.summary.unwrap_or_default();
         mentions(&summary, &["12", "forecast 6"]).then_some(()).ok_or(summary)
     })

@@ -4,10 +4,10 @@
 use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use autoscaler_core::{Evidence, FailureClass, Quantity, Reading};
 use autoscaler_promql::{ClientCertificate, PlannedQuery, Prometheus, SourceConfig, SourceError};
+use autoscaler_testkit::wait::DEADLINE;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use rustls::RootCertStore;
 use rustls::crypto::ring;
@@ -168,7 +168,7 @@ impl Files {
 
 /// Reads a query that is unique for each `number`, so that no cached response is used.
 async fn read(prometheus: &Prometheus, number: u32) -> Reading {
-    let deadline = Instant::now() + Duration::from_mins(1);
+    let deadline = Instant::now() + DEADLINE;
     prometheus
         .read(&PlannedQuery::new(&format!("m{number}"), None), deadline)
         .await

@@ -1,9 +1,8 @@
 //! The output of `kubectl apply`, `explain`, `get` and `describe` for autoscalers.
 
 use std::fs;
-use std::time::Duration;
 
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use serde_json::{Value, json};
 
 use super::autoscaler;
@@ -39,7 +38,7 @@ async fn applied(prefix: &str, change: impl FnOnce(&mut Value)) -> (String, Valu
 /// Returns the output of `kubectl explain` as one line. Retries, because the API server publishes a new schema shortly
 /// after it starts to enforce it.
 async fn explained(field: &str) -> String {
-    let text = eventually("explain", Duration::from_secs(30), || async move {
+    let text = eventually("explain", DEADLINE, || async move {
         let output = plane().await.kubectl(&["explain", field]).await.unwrap();
         output.success.then_some(output.stdout)
     });
@@ -267,7 +266,7 @@ async fn kubectl_finds_an_autoscaler_by_short_name_and_by_category() {
         "mas/web",
         "-n",
         &namespace,
-        "--timeout=10s",
+        &format!("--timeout={DEADLINE:?}"),
     ])
     .await;
 }

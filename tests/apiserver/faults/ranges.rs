@@ -45,7 +45,7 @@ async fn create(env: &TestEnv, name: &str, replicas: u32, fields: Value) {
 
 async fn wait_message(env: &TestEnv, name: &str, part: &str) {
     // A new message for the same reason is written only when the status is a minute old (R24).
-    eventually(&format!("{name}: {part}"), DEADLINE * 2, || async {
+    eventually(&format!("{name}: {part}"), DEADLINE, || async {
         let status = env.status(name).await;
         let messages = status.conditions.into_iter().map(|condition| condition.message);
         let text = messages.chain(status.summary).collect::<Vec<_>>().join("\n");
@@ -134,8 +134,7 @@ async fn r41_no_form_scales_down_when_the_scrape_interval_grows_to_the_range() {
         exporter.set_rate("requests", 0.0);
     }
     for (name, _) in forms {
-        env.wait_wanted_within("Deployment", name, u32::from(name != "sleep"), DEADLINE * 2)
-            .await;
+        env.wait_wanted("Deployment", name, u32::from(name != "sleep")).await;
     }
 }
 
@@ -263,7 +262,7 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
             .entry("intervalSeconds")
             .or_insert(json!(15));
         create(&env, name, replicas, fields).await;
-        let event = eventually("a change", DEADLINE * 2, || async {
+        let event = eventually("a change", DEADLINE, || async {
             env.events(name, "SuccessfulRescale")
                 .await
                 .pop()

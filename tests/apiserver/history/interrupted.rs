@@ -1,7 +1,5 @@
 //! The operator stops between writing the scale and writing the status, or never gets the response to a write.
 
-use std::time::Duration;
-
 use autoscaler_api::GROUP;
 use autoscaler_core::ChangeCause;
 use autoscaler_testkit::fault_proxy::Fault;
@@ -207,7 +205,7 @@ async fn operator_finishes_and_records_a_pending_scale_write_before_it_exits() {
     })
     .await;
     gated.open();
-    let ended = operator.process.wait_exit(Duration::from_mins(1)).await;
+    let ended = operator.process.wait_exit(DEADLINE).await;
     assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
 
     assert_eq!(env.replicas("Deployment", "web").await, 5);

@@ -152,7 +152,7 @@ async fn decided_by_the_controller(env: &TestEnv, cases: &[Case]) -> Vec<u32> {
     }
     let api = env.api(HPA);
     for Case { name, .. } in cases {
-        eventually_slowly(&format!("the HPA {name} has decided"), 3 * DEADLINE, || async {
+        eventually_slowly(&format!("the HPA {name} has decided"), DEADLINE, || async {
             let status = api.get(name).await.unwrap().data["status"].to_string();
             (status.contains("ValidMetricFound") && !status.contains("Failed"))
                 .then_some(())

@@ -1,9 +1,7 @@
 //! Another autoscaler has the same target.
 
-use std::time::Duration;
-
 use autoscaler_testkit::plane::ControlPlane;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use kube::api::DeleteParams;
 use rstest::rstest;
 use serde_json::json;
@@ -16,7 +14,7 @@ const SCALED_OBJECTS: &str = include_str!("../../cluster/manifests/scaled-object
 /// minutes.
 pub(crate) async fn install_keda(plane: &ControlPlane) {
     plane.apply(SCALED_OBJECTS).await.unwrap();
-    eventually("scaled objects are served", Duration::from_secs(30), || async {
+    eventually("scaled objects are served", DEADLINE, || async {
         let listed = plane.kubectl(&["get", "scaledobjects.keda.sh"]).await.unwrap();
         listed.success.then_some(()).ok_or(listed.stderr)
     })

@@ -5,7 +5,7 @@ use std::fs;
 use acceptance::docs::{marked, spec_of};
 use serde_json::{Value, json};
 
-use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
+use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
 fn manifest(env: &TestEnv, replicas: &str) -> String {
@@ -127,7 +127,7 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
             .await;
     }
     // The operator waits a minute before it restores the minimum. After that, the message still names the owner.
-    env.wait_wanted_within("Deployment", "web", 3, DEADLINE * 2).await;
+    env.wait_wanted("Deployment", "web", 3).await;
     operator.wait_evaluations(2).await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "Contended").await,

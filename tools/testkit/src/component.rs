@@ -10,9 +10,7 @@ use reqwest::RequestBuilder;
 
 use crate::http::answer;
 use crate::process::{Process, ProcessError, ProcessSpec, Signal};
-
-/// The timeout from process start to the first successful probe. Generous, because the machine may be compiling.
-const READY: Duration = Duration::from_secs(90);
+use crate::wait::DEADLINE;
 
 /// The grace period between SIGTERM and SIGKILL.
 const GRACE: Duration = Duration::from_secs(15);
@@ -54,7 +52,7 @@ impl Component {
 
     /// Waits until the readiness probe succeeds.
     pub async fn wait_ready(&self) -> Result<(), ProcessError> {
-        self.process().wait_ready(READY, || self.probe.check()).await
+        self.process().wait_ready(DEADLINE, || self.probe.check()).await
     }
 
     /// Returns the process ID of the current or most recent run.

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use reqwest::{Certificate, Client, ClientBuilder, RequestBuilder};
 
-/// The request timeout. A loopback server either responds quickly or is not ready.
-const TIMEOUT: Duration = Duration::from_secs(10);
+/// The request timeout, which leaves a wait the time for further attempts.
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Returns a client that trusts only the CA `authority` (DER). Without a CA it supports only plain HTTP.
 pub(crate) fn client(authority: Option<&[u8]>) -> Client {

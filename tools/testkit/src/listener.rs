@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 
 use crate::background::runtime;
 use crate::ports::free_address;
+use crate::wait::DEADLINE;
 
 type Handler = dyn Fn(TcpStream) -> BoxFuture<'static, ()> + Send + Sync;
 
@@ -110,7 +111,7 @@ impl Listener {
 /// Rebinds `address`, retrying while it is in use. A child that another thread has forked keeps a copy of the closed
 /// socket until it calls exec, which can take a while on a busy machine.
 fn bind_again(address: SocketAddr) -> std::net::TcpListener {
-    let end = Instant::now() + Duration::from_secs(30);
+    let end = Instant::now() + DEADLINE;
     loop {
         match std::net::TcpListener::bind(address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < end => {

@@ -1,13 +1,10 @@
 //! Starts the operator's process, and reads its probes and metrics.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use crate::process::{Process, ProcessError, ProcessSpec};
-use crate::wait::eventually;
+use crate::wait::{DEADLINE, eventually};
 use crate::{http, ports};
-
-const DEADLINE: Duration = Duration::from_mins(1);
 
 /// A running operator.
 #[derive(Debug)]

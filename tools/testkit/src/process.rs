@@ -17,13 +17,10 @@ pub use rustix::process::Signal;
 use rustix::process::{Pid, kill_process, kill_process_group};
 
 use crate::environment::clean_command;
-use crate::wait::within;
+use crate::wait::{DEADLINE, within};
 
 /// The number of log lines that an error quotes.
 const TAIL: usize = 12;
-
-/// The timeout for all threads of a child to stop or exit. It allows for a heavily loaded machine.
-const STOPPING: Duration = Duration::from_secs(5);
 
 /// The guard script. It reads the pipe on descriptor 3, because `sh` gives background jobs /dev/null as standard input.
 ///
@@ -250,7 +247,7 @@ impl Process {
     }
 
     fn wait_until(&self, holds: fn(Pid) -> bool) {
-        let end = Instant::now() + STOPPING;
+        let end = Instant::now() + DEADLINE;
         while !holds(self.pid) && Instant::now() < end {
             thread::sleep(Duration::from_millis(1));
         }
@@ -339,7 +336,7 @@ impl Drop for Process {
 }
 
 fn is_stopped(pid: Pid) -> bool {
-    all_threads_are(pid, ['T', 't'])
+    all_threads_are(pid, ['T', 't']) || is_dead(pid)
 }
 
 fn is_dead(pid: Pid) -> bool {

@@ -19,7 +19,7 @@ use crate::ports::free_address;
 use crate::process::{ProcessError, ProcessSpec};
 use crate::scrape_targets::ScrapeTargets;
 use crate::scratch::Scratch;
-use crate::wait::eventually;
+use crate::wait::{DEADLINE, eventually};
 use history::History;
 
 /// The number of start attempts. Another process can take a port between the check that it is free and the child's
@@ -28,9 +28,6 @@ const ATTEMPTS: usize = 3;
 
 /// How far the samples of a live series reach into the future.
 const AHEAD: Duration = Duration::from_mins(20);
-
-/// The timeout of [`Prometheus::wait_for`], which covers many one-second scrapes.
-const DEADLINE: Duration = Duration::from_secs(30);
 
 /// The reason why Prometheus could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -264,7 +261,7 @@ impl Prometheus {
     ///
     /// # Panics
     ///
-    /// Panics after 30 seconds.
+    /// Panics after [`DEADLINE`].
     pub async fn wait_for(&self, promql: &str, predicate: impl Fn(f64) -> bool) -> f64 {
         let attempt = async || {
             let response = self.try_query(promql).await?;

@@ -147,8 +147,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-
-    const SOON: Duration = Duration::from_secs(10);
+    use crate::wait::DEADLINE;
 
     /// Starts an echo server.
     fn echo() -> Listener {
@@ -211,7 +210,7 @@ mod tests {
         assert!(timeout(Duration::from_millis(100), stream.read_u8()).await.is_err());
         assert!(TcpStream::connect(proxy.address()).await.is_ok());
         proxy.restore();
-        assert_eq!(timeout(SOON, stream.read_u8()).await.unwrap().unwrap(), 2);
+        assert_eq!(timeout(DEADLINE, stream.read_u8()).await.unwrap().unwrap(), 2);
     }
 
     #[tokio::test]
@@ -220,6 +219,6 @@ mod tests {
         let proxy = TcpProxy::start(echo.address());
         echo.close();
         let mut stream = TcpStream::connect(proxy.address()).await.unwrap();
-        assert_eq!(timeout(SOON, round_trip(&mut stream, 1)).await, Ok(None));
+        assert_eq!(timeout(DEADLINE, round_trip(&mut stream, 1)).await, Ok(None));
     }
 }

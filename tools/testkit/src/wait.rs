@@ -9,6 +9,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
+/// The deadline for anything that must happen. It costs nothing on success, and allows for a busy machine. It is below the
+/// five minutes of the default stabilization window and lookback, so that a test fails if one of them wrongly applies.
+pub const DEADLINE: Duration = Duration::from_mins(4);
+
 /// The initial polling interval, which is short compared with anything that a control plane does.
 const TICK: Duration = Duration::from_millis(25);
 
@@ -140,7 +144,7 @@ mod tests {
     #[tokio::test]
     async fn eventually_returns_the_value_of_the_first_successful_attempt() {
         let mut attempts = 0;
-        let value = eventually("the third attempt", Duration::from_secs(5), || {
+        let value = eventually("the third attempt", DEADLINE, || {
             attempts += 1;
             let seen = (attempts == 3).then_some(attempts);
             async move { seen }

@@ -7,14 +7,11 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{self, Child, Command, ExitStatus, Stdio};
 use std::sync::Mutex;
-use std::time::Duration;
 
 use autoscaler_testkit::isolation::cgroup_directories;
 use autoscaler_testkit::process::Signal;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use rustix::process::{Pid, geteuid, kill_process, kill_process_group};
-
-const DEADLINE: Duration = Duration::from_mins(1);
 
 /// A script that changes the machine as a node would, leaves an orphan that sleeps `$0` seconds, and prints its cgroup.
 const INTRUDER: &str = r#"

@@ -10,15 +10,13 @@ use std::time::Duration;
 use autoscaler_testkit::audit::AuditLog;
 use autoscaler_testkit::plane::{ControlPlane, PlaneError, PlaneOptions};
 use autoscaler_testkit::tcp_proxy::TcpProxy;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Namespace, Pod, ServiceAccount};
 use kube::Api;
 use kube::api::{ListParams, ObjectMeta, PostParams};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
-
-const SOON: Duration = Duration::from_secs(30);
 
 /// Returns the shared control plane. It is never dropped, which also exercises cleanup without destructors.
 async fn plane() -> &'static ControlPlane {
@@ -69,7 +67,7 @@ async fn stateful_set_pods_become_ready_and_are_removed_on_scale_down() {
 
     let sets: Api<StatefulSet> = Api::namespaced(plane.client_as_admin(), &namespace);
     let pods: Api<Pod> = Api::namespaced(plane.client_as_admin(), &namespace);
-    eventually("three ready pods", SOON, || async { ready(&sets).await == Some(3) }).await;
+    eventually("three ready pods", DEADLINE, || async { ready(&sets).await == Some(3) }).await;
     assert!(pods.get("db-2").await.unwrap().status.unwrap().pod_ip.is_some());
 
     let output = plane
@@ -77,7 +75,7 @@ async fn stateful_set_pods_become_ready_and_are_removed_on_scale_down() {
         .await
         .unwrap();
     assert!(output.success, "{}", output.stderr);
-    eventually("one pod", SOON, || async {
+    eventually("one pod", DEADLINE, || async {
         pods.list(&ListParams::default()).await.unwrap().items.len() == 1
     })
     .await;
@@ -118,7 +116,7 @@ async fn service_account_without_permissions_is_denied_and_audited() {
     );
 
     let user = format!("system:serviceaccount:{namespace}:operator");
-    let seen = eventually("the denied request in the audit log", SOON, || async {
+    let seen = eventually("the denied request in the audit log", DEADLINE, || async {
         log.since(mark)
             .unwrap()
             .into_iter()
@@ -182,7 +180,7 @@ async fn api_server_keeps_its_data_across_kill_pause_and_restart() {
     plane.api_server.pause().unwrap();
     assert!(timeout(Duration::from_millis(300), read()).await.is_err());
     plane.api_server.resume().unwrap();
-    assert!(timeout(SOON, read()).await.unwrap().is_ok());
+    assert!(timeout(DEADLINE, read()).await.unwrap().is_ok());
 
     plane.controller_manager.restart().await.unwrap();
     let directory = plane.directory().to_owned();
@@ -214,11 +212,11 @@ async fn control_plane_is_cleaned_up_when_its_parent_process_is_killed() {
     parent.kill().unwrap();
     parent.wait().unwrap();
     wait_all_gone(&directory).await;
-    eventually("the directory gone", SOON, || async { !directory.exists() }).await;
+    eventually("the directory gone", DEADLINE, || async { !directory.exists() }).await;
 }
 
 async fn wait_all_gone(directory: &Path) {
-    eventually("all children gone", SOON, || async {
+    eventually("all children gone", DEADLINE, || async {
         let left = processes_of(directory);
         if left.is_empty() {
             Ok(())

@@ -10,10 +10,9 @@ mod real;
 mod scenario;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use autoscaler_core::membership::{Event, Fact, View, World, step};
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use model::{Action, Cluster, now, profile};
 use rstest::rstest;
 
@@ -21,8 +20,6 @@ use brokers::Brokers;
 use etcds::Etcds;
 use real::Real;
 use scenario::Scenario;
-
-const DEADLINE: Duration = Duration::from_mins(2);
 
 #[rstest]
 #[case::a_member_leaves(scenario::a_member_leaves())]

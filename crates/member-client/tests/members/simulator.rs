@@ -1,19 +1,16 @@
 //! Runs the VerneMQ profile against the VerneMQ simulator, which also tracks messages, so that the tests can detect
 //! data loss.
 
-use std::time::Duration;
-
 use autoscaler_core::membership::{Effect, Fact, Reply};
 use autoscaler_member_client::{ActRequest, CheckRequest, Cluster, Credential, Found, Members, Pod};
 use autoscaler_testkit::vernemq::Nodes;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 
 use crate::cluster::has_error;
 use crate::operation::{operation, pod};
 use crate::program::program;
 use crate::prometheus::StubPrometheus;
 
-const DEADLINE: Duration = Duration::from_mins(1);
 const SOFT: Effect = Effect::Drain(0);
 const HARD: Effect = Effect::Drain(1);
 

@@ -1,15 +1,15 @@
 //! Runs the data checks against a real Prometheus.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use autoscaler_core::Replicas;
 use autoscaler_promql::{Checked, PlannedQuery, PodNames, ProbeContext, Prometheus, Workload};
+use autoscaler_testkit::wait::DEADLINE;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
 pub(crate) fn deadline() -> Instant {
-    Instant::now() + Duration::from_secs(30)
+    Instant::now() + DEADLINE
 }
 
 /// Returns the context of a `StatefulSet` in the namespace `shop` whose replicas are all Ready.

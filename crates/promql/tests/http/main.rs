@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use autoscaler_promql::{Observer, Outcome, PlannedQuery, Prometheus, RequestKind, SourceConfig};
+use autoscaler_testkit::wait::DEADLINE;
 use tokio::time::Instant;
 
 mod fake;
@@ -21,7 +22,7 @@ use fake::Fake;
 
 /// Returns a deadline that is long enough for any machine. No test waits for it.
 fn long_deadline() -> Instant {
-    Instant::now() + Duration::from_mins(1)
+    Instant::now() + DEADLINE
 }
 
 /// Returns a deadline that expires almost at once, for requests that never get a response.

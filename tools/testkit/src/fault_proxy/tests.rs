@@ -8,8 +8,7 @@ use tokio::time::timeout;
 use super::*;
 use crate::http::{answer, client};
 use crate::http_server::respond;
-
-const SOON: Duration = Duration::from_secs(10);
+use crate::wait::DEADLINE;
 
 fn upstream() -> Listener {
     serve(|_| {
@@ -103,7 +102,7 @@ async fn slow_fault_delays_the_response() {
     let proxy = FaultProxy::start(upstream.address());
     let (delay, start) = (Duration::from_millis(150), Instant::now());
     proxy.inject(Fault::Slow(delay));
-    assert!(timeout(SOON, send_query(&proxy, "up")).await.unwrap().is_ok());
+    assert!(timeout(DEADLINE, send_query(&proxy, "up")).await.unwrap().is_ok());
     assert!(start.elapsed() >= delay);
 }
 
@@ -206,6 +205,6 @@ async fn held_request_is_forwarded_once_the_gate_opens() {
     assert!(timeout(Duration::from_millis(100), &mut held).await.is_err());
     assert!(send_query(&proxy, "other").await.is_ok());
     gate.open();
-    assert!(timeout(SOON, held).await.unwrap().is_ok());
+    assert!(timeout(DEADLINE, held).await.unwrap().is_ok());
     assert!(send_query(&proxy, "held").await.is_ok());
 }

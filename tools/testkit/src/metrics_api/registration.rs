@@ -1,7 +1,5 @@
 //! Registers and unregisters the metrics APIs as `APIService` objects.
 
-use std::time::Duration;
-
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::{APIService, APIServiceSpec, ServiceReference};
@@ -9,10 +7,7 @@ use kube::api::{Api, DeleteParams, ObjectMeta, Patch, PatchParams, PostParams};
 
 use crate::certificates::METRICS_SERVICE;
 use crate::plane::{ControlPlane, PlaneError};
-use crate::wait::within;
-
-/// The timeout for an `APIService` to become available. The API server probes it at once, and retries after a second.
-const AVAILABLE: Duration = Duration::from_mins(1);
+use crate::wait::{DEADLINE, within};
 
 pub(super) async fn register(plane: &ControlPlane, port: u16, apis: &[(&str, &str)]) -> Result<(), PlaneError> {
     let (name, rest) = METRICS_SERVICE.split_once('.').unwrap_or((METRICS_SERVICE, ""));
@@ -45,7 +40,7 @@ pub(super) async fn register(plane: &ControlPlane, port: u16, apis: &[(&str, &st
             status: None,
         };
         api_services.create(&PostParams::default(), &api_service).await?;
-        let available = within(AVAILABLE, || is_available(&api_services, &name)).await;
+        let available = within(DEADLINE, || is_available(&api_services, &name)).await;
         available.map_err(|last| PlaneError::Unavailable { name, last })?;
     }
     Ok(())

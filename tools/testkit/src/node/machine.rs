@@ -5,7 +5,6 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -18,12 +17,10 @@ use crate::http::client;
 use crate::isolation::{cgroup_directories, create_cgroups, enable_controllers};
 use crate::plane::ControlPlane;
 use crate::process::{Process, ProcessError, ProcessSpec};
+use crate::wait::DEADLINE;
 
 pub(super) const KUBELET_PORT: u16 = 10_250;
 const HEALTH_PORT: u16 = 10_248;
-
-/// The timeout from containerd's start to its first response.
-const READY: Duration = Duration::from_secs(90);
 
 /// The address of the DNS Service, as set in its manifest.
 const CLUSTER_DNS: &str = "10.96.0.10";
@@ -166,7 +163,7 @@ async fn wait_for_containerd(containerd: &Process, node: &NodeConfig) -> Result<
         let version = run("ctr", &["--address", &socket, "version"]).await;
         version.map(drop).map_err(|error| error.to_string())
     };
-    containerd.wait_ready(READY, answers).await
+    containerd.wait_ready(DEADLINE, answers).await
 }
 
 fn spawn_kubelet(

@@ -7,13 +7,13 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use kube::{Client, Config};
 use serde_json::{Value, json};
 
 use crate::certificates::Certificates;
 use crate::http::install_crypto_provider;
+use crate::wait::DEADLINE;
 
 /// A static user of the API server's token file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,7 +112,7 @@ impl Access {
         let mut config = Config::new(url);
         config.root_cert = Some(vec![self.certificates.authority_der().to_vec()]);
         config.auth_info = serde_json::from_value(json!({ "token": token })).expect("a token alone is an identity");
-        config.connect_timeout = Some(Duration::from_secs(5));
+        config.connect_timeout = Some(DEADLINE);
         config.default_retry = false;
         config
     }

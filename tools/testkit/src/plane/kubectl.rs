@@ -3,13 +3,12 @@
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
 
 use tokio::io::AsyncWriteExt;
 
 use super::{ControlPlane, PlaneError};
 use crate::environment::clean_command;
-use crate::wait::eventually;
+use crate::wait::{DEADLINE, eventually};
 
 /// The result of running a command-line program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,7 +81,7 @@ impl ControlPlane {
         self.run(&["apply", "--server-side", "-f", &path]).await?;
         let established = ["wait", "--for=condition=Established", "-f", &path];
         let attempt = async || self.run(&established).await.map_err(|error| error.to_string());
-        eventually("the CRDs are established", Duration::from_mins(1), attempt).await;
+        eventually("the CRDs are established", DEADLINE, attempt).await;
         Ok(())
     }
 

@@ -3,9 +3,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::*;
-use crate::wait::eventually;
-
-const SOON: Duration = Duration::from_secs(10);
+use crate::wait::{DEADLINE, eventually};
 
 fn shell(directory: &TempDir, script: &str) -> ProcessSpec {
     ProcessSpec::new("script", "/bin/sh", directory.path().join("script.log")).args(["-c", script])
@@ -21,7 +19,7 @@ fn is_alive(pid: &str) -> bool {
 
 /// Waits for the PID that the script writes to its log, and returns it.
 async fn logged_pid(process: &Process) -> String {
-    let pid = eventually("a pid in the log", SOON, || async {
+    let pid = eventually("a pid in the log", DEADLINE, || async {
         process.log_tail(1).parse::<u32>().map_err(|_| process.log_tail(1))
     });
     pid.await.to_string()
@@ -32,7 +30,7 @@ async fn process_logs_the_output_of_its_child_and_returns_its_exit_status() {
     let directory = TempDir::new().unwrap();
     let spec = shell(&directory, "echo to stdout; echo to stderr >&2; exit 7");
     let process = Process::spawn(&spec).unwrap();
-    let status = process.wait_exit(SOON).await.unwrap();
+    let status = process.wait_exit(DEADLINE).await.unwrap();
     assert_eq!(status.code(), Some(7));
     assert_eq!(process.log_tail(2), "to stdout\nto stderr");
     assert_eq!(process.log_tail(1), "to stderr");
@@ -44,7 +42,7 @@ async fn child_has_its_own_variables_and_home_and_inherits_no_settings() {
     let directory = TempDir::new().unwrap();
     let spec = shell(&directory, r#"echo "$GIVEN:${CARGO_MANIFEST_DIR-none}:$HOME""#).env("GIVEN", "a b");
     let process = Process::spawn(&spec).unwrap();
-    process.wait_exit(SOON).await.unwrap();
+    process.wait_exit(DEADLINE).await.unwrap();
     assert_eq!(process.log_tail(1), format!("a b:none:{}", directory.path().display()));
 }
 
@@ -54,7 +52,7 @@ async fn error_for_a_child_that_exits_early_includes_its_last_log_lines() {
     let spec = shell(&directory, "echo listen tcp: bind: address already in use; exit 1");
     let process = Process::spawn(&spec).unwrap();
     let error = process
-        .wait_ready(SOON, || async { Err("refused".to_owned()) })
+        .wait_ready(DEADLINE, || async { Err("refused".to_owned()) })
         .await
         .unwrap_err();
     assert!(error.is_port_taken(), "{error}");
@@ -70,8 +68,8 @@ async fn error_for_a_child_that_exits_early_includes_its_last_log_lines() {
 async fn successful_probe_does_not_make_a_dead_child_ready() {
     let directory = TempDir::new().unwrap();
     let process = Process::spawn(&shell(&directory, "exit 1")).unwrap();
-    process.wait_exit(SOON).await.unwrap();
-    let error = process.wait_ready(SOON, || async { Ok(()) }).await.unwrap_err();
+    process.wait_exit(DEADLINE).await.unwrap();
+    let error = process.wait_ready(DEADLINE, || async { Ok(()) }).await.unwrap_err();
     assert!(matches!(error, ProcessError::Ended { .. }), "{error}");
 }
 
@@ -81,7 +79,7 @@ async fn missing_program_is_reported_as_a_process_that_exited_early() {
     let spec = ProcessSpec::new("nothing", "/nonexistent/program", directory.path().join("log"));
     let process = Process::spawn(&spec).unwrap();
     let error = process
-        .wait_ready(SOON, || async { Err("refused".to_owned()) })
+        .wait_ready(DEADLINE, || async { Err("refused".to_owned()) })
         .await
         .unwrap_err();
     assert!(matches!(error, ProcessError::Ended { .. }), "{error}");
@@ -97,7 +95,7 @@ async fn drop_kills_a_paused_child_and_its_descendants() {
     assert!(is_stopped(process.pid));
     assert!(is_alive(&child) && is_alive(&grandchild));
     drop(process);
-    eventually("both gone", SOON, || async {
+    eventually("both gone", DEADLINE, || async {
         !is_alive(&child) && !is_alive(&grandchild)
     })
     .await;
@@ -121,6 +119,9 @@ async fn terminate_returns_the_exit_code_of_a_child_that_handles_sigterm() {
     ))
     .unwrap();
     logged_pid(&process).await;
-    assert_eq!(process.terminate(SOON).await.and_then(|status| status.code()), Some(3));
+    assert_eq!(
+        process.terminate(DEADLINE).await.and_then(|status| status.code()),
+        Some(3)
+    );
     assert!(matches!(process.signal(Signal::TERM), Err(ProcessError::Signal { .. })));
 }

@@ -3,6 +3,7 @@ use std::net::SocketAddr;
 use super::*;
 use crate::exporter::Exporter;
 use crate::ports::free_address;
+use crate::wait::DEADLINE;
 
 fn port(log: &CallLog, upstream: SocketAddr) -> (SocketAddr, RecordedPort) {
     let [namespace, pod, uid] = ["space", "broker-0", "1234"].map(str::to_owned);
@@ -63,7 +64,7 @@ async fn held_call_continues_when_it_is_released() {
     for (side, scrapes) in [(Side::Before, 0), (Side::After, 2)] {
         let mut held = log.hold(side, |call| call.path == "/held");
         let request = tokio::spawn(async move { get(address, "/held").await });
-        let call = held.reached(Duration::from_secs(30)).await.unwrap();
+        let call = held.reached(DEADLINE).await.unwrap();
         assert_eq!((call.path.as_str(), exporter.scrapes()), ("/held", scrapes));
         assert!(!request.is_finished());
         held.release();
@@ -79,7 +80,7 @@ async fn held_call_is_never_forwarded_if_its_caller_disconnects() {
     port.open();
     let mut held = log.hold(Side::Before, |_| true);
     let request = tokio::spawn(async move { get(address, "/held").await });
-    held.reached(Duration::from_secs(30)).await.unwrap();
+    held.reached(DEADLINE).await.unwrap();
     request.abort();
     assert!(request.await.is_err());
     // Later calls are served, but the first one never is.

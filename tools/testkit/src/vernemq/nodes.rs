@@ -14,9 +14,8 @@ use super::release::Release;
 use crate::hosts::{Hosts, new_address};
 use crate::process::{Process, ProcessError, ProcessSpec};
 use crate::scratch::Scratch;
-use crate::wait::within;
+use crate::wait::{DEADLINE, within};
 
-const READY: Duration = Duration::from_mins(1);
 const GRACE: Duration = Duration::from_secs(10);
 
 /// An error while starting nodes or forming their cluster.
@@ -112,7 +111,7 @@ impl Nodes {
         let all: BTreeMap<String, bool> = self.running.keys().map(|name| (Self::node(name), true)).collect();
         for name in self.running.keys() {
             let broker = self.broker(name);
-            let agreed = within(READY, || async {
+            let agreed = within(DEADLINE, || async {
                 let listed = if self.is_real {
                     broker.listed().await?
                 } else {
@@ -146,7 +145,7 @@ impl Nodes {
             .args(&self.flags);
         let process = Process::spawn(&spec)?;
         let broker = Broker::at(address.into());
-        let up = process.wait_ready(READY, || async {
+        let up = process.wait_ready(DEADLINE, || async {
             // For a moment after /health succeeds, the management API of a real broker returns 400 or 500.
             let status = broker.get("/api/v1/cluster/show").await?.status;
             matches!(status, 200 | 401).then_some(()).ok_or(status.to_string())
@@ -170,7 +169,7 @@ impl Nodes {
     /// Waits for a node to exit by itself, and returns its exit code.
     pub async fn exited(&mut self, name: &str) -> Option<i32> {
         let node = self.running.get(name)?;
-        let status = node.process.wait_exit(READY).await?;
+        let status = node.process.wait_exit(DEADLINE).await?;
         self.running.remove(name);
         status.code()
     }
