@@ -63,7 +63,7 @@ async fn r32_members_leave_for_a_scheduled_maximum_below_min_replicas_and_join_a
 async fn five_members_scale_to_three_and_back_one_at_a_time() {
     let cluster = MemberCluster::new("cycle", 5).await;
     let record = Record::start(&cluster).await;
-    let _operator = cluster.env.operator().await;
+    let operator = cluster.env.operator().await;
     cluster.autoscale(300.0).await;
     cluster.wait_members(3).await;
     cluster.wait_steady().await;
@@ -76,6 +76,7 @@ async fn five_members_scale_to_three_and_back_one_at_a_time() {
     assert_eq!(cluster.finalizers().await, Vec::<String>::new());
     assert_eq!(record.violations(&cluster), Vec::<String>::new());
     numbers::record_part("cycle", record.measured(&cluster));
+    operator.wait_evaluations(1).await;
     // Each of the four operations has its own events.
     for event_reason in [
         reason::OPERATION_BEGUN,

@@ -441,7 +441,8 @@ impl TestEnv {
         self.wait_summary_mentions(name, &["wake", "dataChecks"]).await;
     }
 
-    /// Returns the autoscaler's events that have this reason.
+    /// Returns the autoscaler's events that have this reason. The operator sends them after the status, so wait for
+    /// the end of the evaluation first.
     pub(crate) async fn events(&self, name: &str, reason: &str) -> Vec<Event> {
         let api: Api<Event> = Api::namespaced(self.client.clone(), &self.namespace);
         let selected = kube::api::ListParams::default().fields(&format!("involvedObject.name={name},reason={reason}"));

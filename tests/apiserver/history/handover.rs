@@ -13,11 +13,12 @@ async fn held_by_a_window(env: &TestEnv, flags: &[&str]) -> (Operator, Operator,
     let standby = env.operator_with("standby", flags).await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 5).await;
-    // The history merges recommendations within a tenth of the window, so the interval must space them out.
+    // The history merges recommendations within a tenth of the window, so the interval must space them out. A
+    // handover is clean only within one interval (R16).
     let spec = env
         .default_spec("")
-        .replace("intervalSeconds: 1\n", "intervalSeconds: 5\n")
-        .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 60");
+        .replace("intervalSeconds: 1\n", "intervalSeconds: 15\n")
+        .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 180");
     env.apply_autoscaler("web", "Deployment", "web", &spec).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     env.set_load(100.0).await;
@@ -45,7 +46,7 @@ async fn graceful_leader_change_does_not_extend_the_stabilization_window() {
     let message = env
         .wait_condition("web", "AbleToScale", "True", "ScaleDownStabilized")
         .await;
-    assert_mentions(&message, &["scaleDown", "60", "5"]);
+    assert_mentions(&message, &["scaleDown", "180", "5"]);
     assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
@@ -60,7 +61,7 @@ async fn leader_crash_restarts_the_stabilization_window() {
     let message = env
         .wait_condition("web", "ScalingLimited", "True", "HistoryUncertain")
         .await;
-    assert_mentions(&message, &["scaleDown", "60", "5"]);
+    assert_mentions(&message, &["scaleDown", "180", "5"]);
     standby.wait_evaluations(1).await;
     let after = env.history("web").await;
     assert!(after.uncertain_since.is_some());

@@ -72,7 +72,7 @@ async fn status_reports_the_stored_replica_count_if_an_admission_policy_changes_
     env.set_load(200.0).await;
     env.workload("Deployment", "web", 2).await;
     cap_at_four(&env).await;
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
 
@@ -84,6 +84,7 @@ async fn status_reports_the_stored_replica_count_if_an_admission_policy_changes_
         .wait_condition("web", "AbleToScale", "False", "FailedUpdateScale")
         .await;
     assert_mentions(&message, &altered);
+    operator.wait_evaluations(1).await;
     let events = env.events("web", "SuccessfulRescale").await;
     let notes: Vec<&str> = events.iter().filter_map(|event| event.message.as_deref()).collect();
     assert_eq!(notes.len(), 1, "{notes:?}");

@@ -4,9 +4,9 @@
 
 use std::fmt;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr};
+use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use tokio::net::{TcpListener, TcpStream};
@@ -15,7 +15,6 @@ use tokio::task::JoinSet;
 
 use crate::background::runtime;
 use crate::ports::free_address;
-use crate::wait::DEADLINE;
 
 type Handler = dyn Fn(TcpStream) -> BoxFuture<'static, ()> + Send + Sync;
 
@@ -90,7 +89,8 @@ impl Listener {
     pub(crate) fn open(&self) {
         let closed = self.orders.lock().unwrap_or_else(PoisonError::into_inner).is_none();
         if closed {
-            self.accept_on(bind_again(self.address));
+            let socket = std::net::TcpListener::bind(self.address);
+            self.accept_on(socket.expect("no other process takes a port outside the ephemeral range"));
         }
     }
 
@@ -108,18 +108,10 @@ impl Listener {
     }
 }
 
-/// Rebinds `address`, retrying while it is in use. A child that another thread has forked keeps a copy of the closed
-/// socket until it calls exec, which can take a while on a busy machine.
-fn bind_again(address: SocketAddr) -> std::net::TcpListener {
-    let end = Instant::now() + DEADLINE;
-    loop {
-        match std::net::TcpListener::bind(address) {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < end => {
-                std::thread::sleep(Duration::from_millis(10));
-            }
-            socket => return socket.expect("no other process takes a port outside the ephemeral range"),
-        }
-    }
+/// Stops listening. To drop the socket is not enough, because a child that another thread has forked keeps a copy until
+/// it calls exec. A shutdown applies to all copies.
+fn stop_listening(listener: TcpListener) -> io::Result<()> {
+    std::net::TcpStream::from(OwnedFd::from(listener.into_std()?)).shutdown(Shutdown::Both)
 }
 
 impl fmt::Debug for Listener {
@@ -166,9 +158,26 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>, mut orders: Unboun
             },
         }
     };
-    drop(listener);
+    stop_listening(listener).expect("Linux can shut down a listening socket");
     connections.shutdown().await;
     if let Some(done) = closed {
         let _ = done.send(());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn port_closes_and_opens_again_while_a_copy_of_its_socket_exists() {
+        let socket = std::net::TcpListener::bind(free_address()).unwrap();
+        let _copy = socket.try_clone().unwrap();
+        let listener = Listener::over(socket, |_| Box::pin(async {}));
+        let connect = || std::net::TcpStream::connect(listener.address());
+        listener.close();
+        assert_eq!(connect().unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+        listener.open();
+        connect().unwrap();
     }
 }
