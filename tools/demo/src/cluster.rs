@@ -27,11 +27,15 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts the cluster, and installs the operator with the same commands that a user would run.
     pub(crate) async fn start() -> Result<Self> {
-        let start = ControlPlane::start(PlaneOptions::default().with_versions(Versions::Demo).with_scheduler());
+        let start = ControlPlane::start(
+            PlaneOptions::default()
+                .with_versions(Versions::Supported)
+                .with_scheduler(),
+        );
         let what = "etcd, kube-apiserver, kube-controller-manager and kube-scheduler";
         let plane = step(what, Box::pin(start)).await?;
         let kubelet = Kubelet::start(&plane, "processes").await?;
-        let start = Prometheus::start(PrometheusOptions::default().with_versions(Versions::Demo));
+        let start = Prometheus::start(PrometheusOptions::default().with_versions(Versions::Supported));
         let prometheus = step("Prometheus, and the exporters for the pods", start).await?;
         for command in [
             "apply -k config/crd                 # the kind MetricAutoscaler (mas)",

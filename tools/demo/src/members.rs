@@ -47,7 +47,7 @@ impl<'a> Members<'a> {
         let kubelet = &cluster.kubelet;
         let mut options = SetOptions::new(ETCD.name, "default", kubelet.node(), 1);
         options.has_claims = false;
-        let program = Versions::Demo.locate(Program::Etcd)?;
+        let program = Versions::Supported.locate(Program::Etcd)?;
         let set = sets::etcd(&options, &kubelet.directory().join("files"), &program, None)?;
         cluster.plane.apply(&set.to_string()).await?;
         let binding = "create rolebinding membership --clusterrole=metric-autoscaler-membership \

@@ -193,7 +193,7 @@ pub(crate) fn print_exploration_hints(cluster: &Cluster) -> Result<()> {
   operator's metrics  http://{}/metrics
   logs                {}",
         cluster.plane.kubeconfig_path().display(),
-        Versions::Demo.locate(Program::Kubectl)?.display(),
+        Versions::Supported.locate(Program::Kubectl)?.display(),
         cluster.prometheus.url(),
         cluster.operator.address,
         cluster.plane.directory().display(),

@@ -77,8 +77,6 @@ pub enum Versions {
     Tested,
     /// Every version that the operator supports, and that the tests work with.
     Supported,
-    /// The supported versions, and etcd 3.4, which is enough for pods without volume claims.
-    Demo,
 }
 
 impl Default for Versions {
@@ -93,8 +91,8 @@ impl Default for Versions {
 }
 
 impl Program {
-    /// The programs of the local control plane. Those that usually need a build come last, so that a failure to get
-    /// one of the others is reported early.
+    /// The programs of the local control plane. kwok has no package, so it comes last, and a failure to get one
+    /// of the others is reported early.
     pub const PLANE: [Self; 8] = [
         Self::KubeApiserver,
         Self::KubeControllerManager,
@@ -187,14 +185,14 @@ impl Program {
                 _,
             ) => Wanted::from(1, 30),
             // The API server requests watch progress, which etcd 3.4 lacks. With 3.4, a pod waits a minute for its
-            // volume.
-            (Self::Etcd, Versions::Tested | Versions::Supported) => Wanted::from(3, 5),
-            (Self::Etcd, Versions::Demo) => Wanted::from(3, 4),
+            // volume, so the tests of `make test` have no volume claims.
+            (Self::Etcd, Versions::Tested) => Wanted::from(3, 5),
+            (Self::Etcd, Versions::Supported) => Wanted::from(3, 4),
             // The kwok Stage manifests use `steps`.
             (Self::Kwok, _) => Wanted::from(0, 7),
             // Tests rely on the PromQL of 3.x: left-open ranges, and `infos` in addition to `warnings`.
             (Self::Prometheus | Self::Promtool, Versions::Tested) => Wanted::from(3, 0),
-            (Self::Prometheus | Self::Promtool, Versions::Supported | Versions::Demo) => Wanted::from(2, 42),
+            (Self::Prometheus | Self::Promtool, Versions::Supported) => Wanted::from(2, 42),
             (Self::PromLabelProxy, _) => Wanted::from(0, 16),
             (Self::Coredns, _) => Wanted::from(1, 8),
             (Self::Registry, _) => Wanted::from(0, 20),

@@ -23,7 +23,7 @@ fn main() -> ExitCode {
 fn run() -> Result<(), Box<dyn Error>> {
     let mut arguments = env::args().skip(1);
     let (programs, versions) = match arguments.next().as_deref() {
-        Some("demo") => (&Program::DEMO[..], Versions::Demo),
+        Some("demo") => (&Program::DEMO[..], Versions::Supported),
         Some("tests") => (&Program::PLANE[..], Versions::default()),
         _ => return Err("usage: fetch-servers demo|tests [COMMAND...]".into()),
     };

@@ -17,6 +17,14 @@ pub enum PackageError {
     /// The package manager or compiler is missing.
     #[error("{0} is not installed")]
     NotInstalled(&'static str),
+    /// The host of a download does not respond.
+    #[error("{host} cannot be reached: {cause}")]
+    Unreachable {
+        /// The URL of the host.
+        host: String,
+        /// The error of the first request.
+        cause: String,
+    },
     /// A download differs from the published file.
     #[error("the SHA-256 of {file} is not in {checksums}")]
     Checksum {

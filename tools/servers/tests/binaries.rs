@@ -229,26 +229,41 @@ fn download_with_a_wrong_checksum_is_rejected_and_tried_again_by_the_next_run() 
 }
 
 #[test]
-fn go_builds_the_small_programs_for_the_tests_and_nothing_for_the_demo() {
-    for (purpose, built) in [
-        ("demo", &[][..]),
-        ("tests", &["go.etcd.io/etcd/server/v3", "sigs.k8s.io/kwok/cmd/kwok"]),
-    ] {
+fn go_builds_nothing_that_can_be_downloaded() {
+    for servers in ["prebuilt", "newest"] {
         let machine = Machine::new().with_curl().with_go();
-        assert!(machine.command_for(purpose).output().unwrap().status.success());
-        assert_eq!(machine.calls(), built);
+        let output = machine.command().env("TESTKIT_SERVERS", servers).output().unwrap();
+        assert!(etcd(&output).contains("/downloads/"));
+        assert_eq!(machine.calls(), [""; 0]);
     }
 }
 
 #[test]
-fn etcd_3_4_is_accepted_for_the_demo_but_not_for_the_tests() {
+fn each_unreachable_host_is_asked_once_and_go_builds_its_programs() {
+    let machine = Machine::new().with_go();
+    let calls = machine.cache.path().join("calls");
+    program(
+        &machine.path,
+        "curl",
+        &format!("echo curl >>{}; exit 28", calls.display()),
+    );
+    assert!(machine.command().output().unwrap().status.success());
+    let (requests, builds): (Vec<_>, Vec<_>) = machine.calls().into_iter().partition(|call| call == "curl");
+    assert_eq!((requests.len(), builds.len()), (2, Program::PLANE.len()));
+}
+
+#[test]
+fn etcd_3_4_is_accepted_unless_the_newest_servers_are_required() {
     let machine = Machine::new().with_curl();
     program(&machine.path, "etcd", "echo etcd Version: 3.4.23");
-    assert_eq!(
-        etcd(&machine.command_for("demo").output().unwrap()),
-        named("etcd", machine.path.path())
-    );
-    assert!(etcd(&machine.command().output().unwrap()).contains("/downloads/"));
+    for purpose in ["demo", "tests"] {
+        assert_eq!(
+            etcd(&machine.command_for(purpose).output().unwrap()),
+            named("etcd", machine.path.path())
+        );
+    }
+    let newest = machine.command().env("TESTKIT_SERVERS", "newest").output().unwrap();
+    assert!(etcd(&newest).contains("/downloads/"));
 }
 
 #[test]
@@ -263,7 +278,7 @@ fn program_in_kubebuilder_assets_is_preferred_to_one_on_the_path_unless_too_old(
     let mut command = machine.command();
     command.env("KUBEBUILDER_ASSETS", assets.path());
     assert_eq!(etcd(&command.output().unwrap()), named("etcd", assets.path()));
-    program(&assets, "etcd", "echo etcd Version: 3.4.23");
+    program(&assets, "etcd", "echo etcd Version: 3.3.27");
     assert_eq!(etcd(&command.output().unwrap()), named("etcd", machine.path.path()));
 }
 
@@ -320,8 +335,8 @@ fn each_program_is_built_only_once_even_if_several_processes_need_it() {
 }
 
 #[test]
-fn failed_build_reports_the_compiler_output_and_falls_back_to_the_release() {
-    let machine = Machine::new().with_curl();
+fn failed_build_reports_the_compiler_output() {
+    let machine = Machine::new();
     program(
         &machine.path,
         "go",
@@ -335,5 +350,5 @@ fn failed_build_reports_the_compiler_output_and_falls_back_to_the_release() {
             .any(|line| line.ends_with("go failed: package y is not in std")),
         "{stderr:?}"
     );
-    assert!(etcd(&output).contains("/downloads/"));
+    assert!(!output.status.success());
 }

@@ -62,12 +62,12 @@ impl Bundle {
     /// Returns the bundles that may contain an acceptable version of `program`.
     pub(super) const fn containing(program: Program, versions: Versions) -> &'static [Self] {
         use Program::{KubeApiserver, KubeControllerManager, KubeScheduler, Kubectl};
-        use Versions::{Demo, Supported};
+        use Versions::Supported;
         match (program, versions) {
-            (KubeApiserver | KubeControllerManager | KubeScheduler | Kubectl, Supported | Demo) => &[KUBERNETES],
-            (Program::Etcd, Supported | Demo) => &[APT_ETCD, CONDA_ETCD],
-            (Program::Prometheus, Supported | Demo) => &[APT_PROMETHEUS, CONDA_PROMETHEUS],
-            (Program::Promtool, Supported | Demo) => &[APT_PROMETHEUS, APT_PROMTOOL, CONDA_PROMETHEUS],
+            (KubeApiserver | KubeControllerManager | KubeScheduler | Kubectl, Supported) => &[KUBERNETES],
+            (Program::Etcd, Supported) => &[APT_ETCD, CONDA_ETCD],
+            (Program::Prometheus, Supported) => &[APT_PROMETHEUS, CONDA_PROMETHEUS],
+            (Program::Promtool, Supported) => &[APT_PROMETHEUS, APT_PROMTOOL, CONDA_PROMETHEUS],
             (Program::Coredns, _) => &[COREDNS],
             _ => &[],
         }

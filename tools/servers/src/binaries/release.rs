@@ -2,11 +2,13 @@
 //!
 //! With `TESTKIT_MIRROR=URL`, the file `https://HOST/PATH` is downloaded from `URL/HOST/PATH`.
 
+use std::collections::BTreeMap;
 use std::env;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
 
 use super::Program;
 use super::build::GoBuild;
@@ -75,6 +77,7 @@ impl Release {
     }
 
     pub(super) fn download(&self, cache: &Path) -> Result<(), PackageError> {
+        check_host(&self.file)?;
         cache::fill_once(&self.folder(cache), |root| self.download_into(root))?;
         Ok(())
     }
@@ -107,6 +110,34 @@ impl Release {
 
     fn folder(&self, cache: &Path) -> PathBuf {
         cache.join("downloads").join(&self.file)
+    }
+}
+
+/// Fails within seconds if the host of `location` does not respond, so that the next source is soon tried. It asks each
+/// host only once.
+fn check_host(location: &str) -> Result<(), PackageError> {
+    static FAILURES: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
+    let host = url(location.split('/').next().unwrap_or_default());
+    let mut failures = FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
+    let failure = failures.entry(host.clone()).or_insert_with(|| {
+        let head = [
+            "--silent",
+            "--show-error",
+            "--head",
+            "--connect-timeout",
+            "8",
+            "--max-time",
+            "60",
+            "--url",
+            &host,
+        ];
+        run(Command::new("curl").args(head))
+            .err()
+            .map(|error| error.to_string())
+    });
+    match failure.clone() {
+        Some(cause) => Err(PackageError::Unreachable { host, cause }),
+        None => Ok(()),
     }
 }
 

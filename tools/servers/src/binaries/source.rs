@@ -20,21 +20,8 @@ impl Source {
     pub(super) fn all(program: Program, versions: Versions) -> Vec<Self> {
         let bundles = Bundle::containing(program, versions);
         let mut sources: Vec<_> = bundles.iter().map(Self::Package).collect();
-        let release = Release::new(program).map(Self::Release);
-        let go = Self::Go(GoBuild::new(program));
-        // Prefer Go where packages usually lack an acceptable version, so that the suites need only package registries.
-        let prefers_go = match versions {
-            Versions::Tested => true,
-            Versions::Supported => matches!(program, Program::Etcd | Program::Kwok),
-            Versions::Demo => false,
-        };
-        if prefers_go {
-            sources.push(go);
-            sources.extend(release);
-        } else {
-            sources.extend(release);
-            sources.push(go);
-        }
+        sources.extend(Release::new(program).map(Self::Release));
+        sources.push(Self::Go(GoBuild::new(program)));
         sources
     }
 
