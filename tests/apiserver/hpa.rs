@@ -10,59 +10,22 @@ mod owners;
 mod pasted;
 mod resources;
 
-use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Duration;
 
-use autoscaler_testkit::metrics_api::{Answer, MetricRequest, MetricsApi, PodUsage};
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use autoscaler_testkit::metrics_api::PodUsage;
 use autoscaler_testkit::rights::Right;
 use serde_json::{Value, json};
-use tokio::sync::OnceCell;
 
-use crate::shared::install;
 use crate::test_env::TestEnv;
-
-type Source = Box<dyn Fn(&MetricRequest) -> Answer + Send>;
-
-/// The function that responds to metrics API requests, for each namespace.
-static SOURCES: Mutex<BTreeMap<String, Source>> = Mutex::new(BTreeMap::new());
-
-/// Starts a control plane with the simulated metrics APIs. Its HPA controller has no default stabilization window, and
-/// can scale to zero.
-async fn start() -> (ControlPlane, MetricsApi) {
-    let options = PlaneOptions::default()
-        .with_ready_pods()
-        .with_api_server_arg("--feature-gates=HPAScaleToZero=true")
-        .with_controller_manager_arg("--feature-gates=HPAScaleToZero=true")
-        .with_controller_manager_arg("--horizontal-pod-autoscaler-downscale-stabilization=0s");
-    let plane = ControlPlane::start(options).await.unwrap();
-    install(&plane).await;
-    let answer = |asked: &MetricRequest| {
-        let sources = SOURCES.lock().unwrap();
-        sources
-            .get(&asked.namespace)
-            .map_or(Answer::Values(Vec::new()), |source| source(asked))
-    };
-    let metrics = MetricsApi::start(&plane, answer).await.unwrap();
-    (plane, metrics)
-}
 
 impl TestEnv {
     /// Returns an environment on the control plane with the metrics APIs. Its operators have no Prometheus URL.
     async fn with_metrics_apis(name: &str) -> Self {
-        static PLANE: OnceCell<(ControlPlane, MetricsApi)> = OnceCell::const_new();
-        let (plane, _) = PLANE.get_or_init(|| Box::pin(start())).await;
-        let mut env = Self::on(plane, name).await;
+        let mut env = Self::on_second_plane(name).await;
         env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
             .await;
         env.source = None;
         env
-    }
-
-    /// Sets the responses of the metrics APIs for this namespace.
-    fn serve(&self, source: impl Fn(&MetricRequest) -> Answer + Send + 'static) {
-        SOURCES.lock().unwrap().insert(self.namespace.clone(), Box::new(source));
     }
 
     /// Creates a `StatefulSet`, so that the pod names are known. Each container requests 1 CPU and 1G of memory.

@@ -43,6 +43,7 @@ mod scale_to_zero;
 mod scaling;
 mod schedules;
 mod scrape_phase;
+mod second_plane;
 mod series;
 mod shared;
 mod side_by_side;

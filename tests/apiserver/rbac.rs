@@ -10,7 +10,6 @@ use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::access::rights_in_file;
-use crate::gated;
 use crate::membership::profiles;
 use crate::operator::Operator;
 use crate::per_pod;
@@ -118,8 +117,7 @@ async fn lose_the_lease(env: &TestEnv, operator: &Operator) {
 
 #[tokio::test]
 async fn operator_gets_no_forbidden_response_if_keda_is_not_installed() {
-    let (plane, _definition) = gated::plane().await;
-    let env = TestEnv::on(plane, "no-keda").await;
+    let env = TestEnv::on_second_plane("no-keda").await;
     let rights = installed_permissions();
     env.wait_for_rights(&rights).await;
     let mark = env.mark();

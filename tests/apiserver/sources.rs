@@ -50,7 +50,7 @@ fn source(name: &str, url: &str) -> Value {
 #[tokio::test]
 #[ignore = "needs prom-label-proxy: make test-extended"]
 async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
-    // The control plane is leaked to get a static lifetime. Like the shared one, it ends with the process.
+    // The control plane is leaked to get a static lifetime.
     let plane = Box::leak(Box::new(
         ControlPlane::start(PlaneOptions::default().with_ready_pods())
             .await
@@ -89,6 +89,7 @@ async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
     shop.set_load(200.0).await;
     shop.wait_wanted("Deployment", "web", 2).await;
     assert_eq!(blog.status("web").await.decisions.len(), 1);
+    plane.kill();
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ use k8s_openapi::api::core::v1::Event;
 use kube::api::{Api, Patch, PatchParams, PostParams};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::{Value, json};
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, RwLockReadGuard};
 
 pub(crate) use crate::operator::Operator;
 use crate::shared::{operator_binary, plane, rbac_file};
@@ -48,6 +48,8 @@ pub(crate) struct TestEnv {
     pub(crate) began: Mark,
     /// Whether the test expects denied requests. [`TestEnv::rights_are_missing`] sets it.
     pub(crate) lacks_rights: Arc<AtomicBool>,
+    /// Keeps other tests from replacing the CRD of the second control plane.
+    pub(crate) crd_lock: Option<RwLockReadGuard<'static, ()>>,
 }
 
 /// Returns the Prometheus that all tests share. The `namespace` label separates their series.
@@ -99,6 +101,7 @@ impl TestEnv {
             directory,
             began: AuditLog::new(plane.audit_log_path()).mark().unwrap(),
             lacks_rights: Arc::default(),
+            crd_lock: None,
         };
         env.grant_rights().await;
         env
@@ -120,6 +123,7 @@ impl TestEnv {
             directory: self.directory.clone(),
             began: self.audit_log().mark().unwrap(),
             lacks_rights: self.lacks_rights.clone(),
+            crd_lock: None,
         }
     }
 

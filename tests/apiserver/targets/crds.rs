@@ -6,7 +6,7 @@ use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
-use crate::gated;
+use crate::second_plane::SecondPlane;
 use crate::shared::{definition_file, install};
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
@@ -31,7 +31,7 @@ async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autoscalers() {
-    let (plane, _alone) = gated::exclusive_plane().await;
+    let (plane, _alone) = SecondPlane::exclusive().await;
     let env = TestEnv::on(plane, "lax").await;
     let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     install_variant(plane, |schema| schema["spec"] = anything.clone()).await;
@@ -76,7 +76,7 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
-    let (plane, _alone) = gated::exclusive_plane().await;
+    let (plane, _alone) = SecondPlane::exclusive().await;
     let env = TestEnv::on(plane, "older").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 3).await;
@@ -106,7 +106,7 @@ async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn scaling_continues_while_v1beta1_is_removed_and_restored() {
-    let (plane, _alone) = gated::exclusive_plane().await;
+    let (plane, _alone) = SecondPlane::exclusive().await;
     let env = TestEnv::on(plane, "alpha-only").await;
     env.workload("Deployment", "web", 1).await;
     env.autoscale("web", "Deployment", "web", "").await;

@@ -256,6 +256,14 @@ impl ControlPlane {
         Ok(())
     }
 
+    /// Kills all processes of a control plane that cannot be dropped, so that they do not slow down later tests.
+    pub fn kill(&self) {
+        let always = [&self.controller_manager, &self.api_server, &self.etcd];
+        for component in always.into_iter().chain(&self.scheduler).chain(&self.kwok) {
+            component.kill();
+        }
+    }
+
     /// Returns a cluster-admin client. Each call creates a new one, because its connections belong to the caller's
     /// runtime.
     pub fn client_as_admin(&self) -> Client {

@@ -2,7 +2,7 @@
 //! requests.
 
 use std::collections::HashMap;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -15,16 +15,16 @@ use serde_json::{Value, json};
 /// The gate of each namespace, and whether a request has reached it since it was closed.
 type Gates = Arc<Mutex<HashMap<String, (Gate, bool)>>>;
 
-pub(super) struct Authorizer {
+pub(crate) struct Authorizer {
     gates: Gates,
-    url: String,
+    address: SocketAddr,
 }
 
 impl Authorizer {
     /// Starts the webhook on its own thread, because it must outlive the runtime of any single test.
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let address = listener.local_addr().unwrap();
         listener.set_nonblocking(true).unwrap();
         let gates = Gates::default();
         let router = Router::new().route("/", post(answer)).with_state(gates.clone());
@@ -35,13 +35,17 @@ impl Authorizer {
                 axum::serve(listener, router).await.unwrap();
             });
         });
-        Self { gates, url }
+        Self { gates, address }
     }
 
     /// Returns the API server flags that send each request that RBAC does not allow to this webhook.
-    pub(super) fn arguments(&self) -> [String; 4] {
-        let kubeconfig = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("authorizer-{}.yaml", std::process::id()));
-        let (user, cluster) = (json!({"name": "api-server", "user": {}}), json!({"server": self.url}));
+    pub(crate) fn arguments(&self) -> [String; 4] {
+        let kubeconfig =
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("authorizer-{}.yaml", self.address.port()));
+        let (user, cluster) = (
+            json!({"name": "api-server", "user": {}}),
+            json!({"server": format!("http://{}/", self.address)}),
+        );
         let content = json!({
             "apiVersion": "v1", "kind": "Config", "current-context": "door", "users": [user],
             "clusters": [{"name": "door", "cluster": cluster}],
@@ -57,16 +61,16 @@ impl Authorizer {
         ]
     }
 
-    pub(super) fn close(&self, namespace: &str) {
+    pub(crate) fn close(&self, namespace: &str) {
         let closed = (Gate::closed(), false);
         self.gates.lock().unwrap().insert(namespace.to_owned(), closed);
     }
 
-    pub(super) fn open(&self, namespace: &str) {
+    pub(crate) fn open(&self, namespace: &str) {
         self.gates.lock().unwrap()[namespace].0.open();
     }
 
-    pub(super) fn has_held_request(&self, namespace: &str) -> bool {
+    pub(crate) fn has_held_request(&self, namespace: &str) -> bool {
         self.gates.lock().unwrap()[namespace].1
     }
 }
