@@ -7,10 +7,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_core::membership::{AbortCause, Ended, Leave, Work};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::certificates::Authority;
 use autoscaler_testkit::etcd::Writer;
 use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
+use autoscaler_testkit::recorder::Side;
 use autoscaler_testkit::revisions::{Revision, Revisions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::json;
@@ -19,7 +21,7 @@ use super::member_cluster::{MemberCluster, TIMEOUT};
 use crate::operator::Operator;
 use crate::shared::repository;
 use crate::test_env::assert_contains;
-use record::violations;
+use record::{REMOVE, violations};
 
 /// The port of etcd itself, where requests are not recorded.
 const PORT: u16 = 12_379;
@@ -103,13 +105,13 @@ impl MemberCluster {
         operator
     }
 
-    /// Creates a copy of the built-in profile with TLS enabled, and returns its name.
-    async fn encrypted_profile(&self) -> String {
+    /// Creates a copy of the built-in profile with `added` after the line `after`, and returns its name.
+    async fn etcd_profile_with(&self, after: &str, added: &str) -> String {
         let name = self.env.cluster_name();
         let shipped = fs::read_to_string(repository().join("config/profiles/etcd.yaml")).unwrap();
         let own = shipped.replacen("name: etcd\n", &format!("name: {name}\n"), 1);
-        let encrypted = own.replacen("port: 2379\n", "port: 2379\n    tls: {name: etcd-client}\n", 1);
-        self.env.plane.apply(&encrypted).await.unwrap();
+        let edited = own.replacen(after, &format!("{after}\n{added}"), 1);
+        self.env.plane.apply(&edited).await.unwrap();
         name
     }
 }
@@ -148,7 +150,10 @@ async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
     let file = |key: &str| directory.join(format!("{}.etcd-client.{key}", cluster.env.namespace));
     let flags = ["--credentials-dir", &directory.display().to_string()];
     let _operator = cluster.env.operator_with("operator", &flags).await;
-    cluster.autoscale_by(&cluster.encrypted_profile().await, 500.0).await;
+    let profile = cluster
+        .etcd_profile_with("port: 2379", "    tls: {name: etcd-client}")
+        .await;
+    cluster.autoscale_by(&profile, 500.0).await;
 
     let message = cluster.wait_healthy("False", reason::CREDENTIAL_MISSING).await;
     assert_contains(&message, &file("ca.crt").display().to_string());
@@ -162,6 +167,40 @@ async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
     assert_contains(&message, &file("tls.key").display().to_string());
     fs::write(file("tls.key"), own.key).unwrap();
     cluster.assert_scale_cycle().await;
+}
+
+/// The first step of the built-in profile commits, so a gate keeps the leave in a phase in which it can be aborted.
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn real_etcd_keeps_its_members_after_an_abort_and_its_writes_after_an_operator_crash() {
+    let cluster = MemberCluster::etcd("etcd-crash", 5, "Delete", None).await;
+    let env = &cluster.env;
+    let gate = r#"  gates: [{name: open, at: Always, ask: {promql: 'sum(open{namespace="$(namespace)"})', expr: value == 1.0}}]"#;
+    let profile = cluster.etcd_profile_with("quorum: Majority", gate).await;
+    env.exporter.set("open", 0.0);
+    let operator = env.operator().await;
+    cluster.autoscale_by(&profile, 300.0).await;
+    cluster.wait_stable("False", reason::GATE_CLOSED).await;
+    env.set_load(500.0).await;
+    let aborted = cluster.result_text(Work::Leave(Leave::Gating), 5, 4, Ended::Aborted(AbortCause::Load));
+    cluster
+        .wait_result(&aborted.replace(&cluster.member_name(4), "broker-4"))
+        .await;
+    assert_eq!(cluster.calls(REMOVE), 0);
+
+    env.exporter.set("open", 1.0);
+    let mut removal = cluster.kubelet.log().hold(Side::After, |call| call.path == REMOVE);
+    let crash = async {
+        removal.reached(TIMEOUT).await.unwrap();
+        env.crash(operator).await;
+        removal.release();
+        env.operator_with("next", &[]).await
+    };
+    let (revisions, _next) = tokio::join!(Box::pin(cluster.assert_scale_cycle()), crash);
+    assert_eq!(
+        violations(&revisions, &cluster.kubelet.log().calls()),
+        Vec::<String>::new()
+    );
 }
 
 /// With only one or two of five members running, etcd cannot list its members, because that needs a majority of three.

@@ -9,7 +9,7 @@ use jiff::SignedDuration;
 use serde_json::Value;
 
 const LIST: &str = "/v3/cluster/member/list";
-const REMOVE: &str = "/v3/cluster/member/remove";
+pub(super) const REMOVE: &str = "/v3/cluster/member/remove";
 
 /// Returns every violation of the scale-down rules, and every scale-up by more than one pod.
 pub(super) fn violations(revisions: &[Revision], calls: &[Call]) -> Vec<String> {
