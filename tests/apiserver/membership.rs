@@ -38,7 +38,6 @@ use member_cluster::MemberCluster;
 use numbers::Record;
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
 async fn r32_members_leave_for_a_scheduled_maximum_below_min_replicas_and_join_again_afterwards() {
     let cluster = MemberCluster::new("scheduled", 3).await;
     let record = Record::start(&cluster).await;

@@ -184,8 +184,7 @@ impl Program {
                 | Self::Kubectl,
                 _,
             ) => Wanted::from(1, 30),
-            // The API server requests watch progress, which etcd 3.4 lacks. With 3.4, a pod waits a minute for its
-            // volume, so the tests of `make test` have no volume claims.
+            // The API server's streaming lists need watch progress requests, which etcd 3.4 lacks.
             (Self::Etcd, Versions::Tested) => Wanted::from(3, 5),
             (Self::Etcd, Versions::Supported) => Wanted::from(3, 4),
             // The kwok Stage manifests use `steps`.

@@ -204,7 +204,12 @@ impl ControlPlane {
         let (spec, probe) = commands.etcd(etcd, etcd_address, free_address());
         let etcd = Component::spawn(spec, probe)?;
         etcd.wait_ready().await?;
-        let (spec, probe) = commands.api_server(api_server, etcd_address)?;
+        let (mut spec, probe) = commands.api_server(api_server, etcd_address)?;
+        // The API server would turn kwok's watches into streaming lists, which fail on etcd 3.4. Each pod would then
+        // wait for kwok's next list.
+        if options.pods == Pods::Fake && options.versions == Versions::Supported {
+            spec = spec.arg("--feature-gates=WatchList=false");
+        }
         let api_server = Component::spawn(spec.args(&options.api_server), probe)?;
         api_server.wait_ready().await?;
         let (spec, probe) = commands.controller_manager(controller_manager, free_address());
