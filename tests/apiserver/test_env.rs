@@ -14,11 +14,11 @@ use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 pub(crate) use autoscaler_testkit::wait::DEADLINE;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{eventually, within};
 use jiff::Timestamp;
 use k8s_openapi::api::autoscaling::v1::Scale;
 use k8s_openapi::api::core::v1::Event;
-use kube::api::{Api, Patch, PatchParams, PostParams};
+use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::{Value, json};
 use tokio::sync::{OnceCell, RwLockReadGuard};
@@ -335,34 +335,32 @@ impl TestEnv {
 
     /// Waits until a workload's `spec.replicas` equals `replicas` and, for built-in kinds, all of its pods are Ready.
     pub(crate) async fn wait_replicas(&self, kind: &str, name: &str, replicas: u32) {
-        eventually(
-            &format!("{kind} {name} has {replicas} replicas, all ready"),
-            DEADLINE,
-            || async {
-                let object = self.api(kind).get(name).await.map_err(|error| error.to_string())?;
-                let desired = object
-                    .data
-                    .pointer("/spec/replicas")
-                    .and_then(Value::as_u64)
-                    .unwrap_or(0);
-                let ready = object
-                    .data
-                    .pointer("/status/readyReplicas")
-                    .and_then(Value::as_u64)
-                    .unwrap_or(0);
-                if desired == u64::from(replicas) && (kind == "Broker" || ready == desired) {
-                    return Ok(());
-                }
-                let status = self.autoscalers().list(&kube::api::ListParams::default()).await;
-                let summaries =
-                    status.map(|list| list.items.into_iter().filter_map(|item| item.status?.summary).collect());
-                Err(format!(
-                    "{desired} desired, {ready} ready; summaries: {:?}",
-                    summaries.unwrap_or_else(|_| Vec::new())
-                ))
-            },
-        )
-        .await;
+        let reached = within(DEADLINE, || async {
+            let object = self.api(kind).get(name).await.map_err(|error| error.to_string())?;
+            let desired = object
+                .data
+                .pointer("/spec/replicas")
+                .and_then(Value::as_u64)
+                .unwrap_or(0);
+            let ready = object
+                .data
+                .pointer("/status/readyReplicas")
+                .and_then(Value::as_u64)
+                .unwrap_or(0);
+            if desired == u64::from(replicas) && (kind == "Broker" || ready == desired) {
+                return Ok(());
+            }
+            Err(format!("{desired} desired, {ready} ready"))
+        });
+        if let Err(last) = reached.await {
+            let autoscalers = self.autoscalers().list(&ListParams::default()).await;
+            let summaries: Vec<_> = autoscalers
+                .into_iter()
+                .flatten()
+                .filter_map(|item| item.status?.summary)
+                .collect();
+            panic!("{kind} {name} did not get {replicas} ready replicas: {last}; summaries: {summaries:?}");
+        }
     }
 
     /// Waits until a workload's `spec.replicas` equals `replicas`, whether or not its pods are Ready.
@@ -449,7 +447,7 @@ impl TestEnv {
     /// the end of the evaluation first.
     pub(crate) async fn events(&self, name: &str, reason: &str) -> Vec<Event> {
         let api: Api<Event> = Api::namespaced(self.client.clone(), &self.namespace);
-        let selected = kube::api::ListParams::default().fields(&format!("involvedObject.name={name},reason={reason}"));
+        let selected = ListParams::default().fields(&format!("involvedObject.name={name},reason={reason}"));
         api.list(&selected).await.unwrap().items
     }
 

@@ -33,7 +33,8 @@ impl TestEnv {
         let sentinel = self.send_sentinel().await;
         let user = self.user();
         eventually("the audit log is complete", DEADLINE, || async {
-            let requests = self.audit_log().since(mark).unwrap();
+            // The namespace is part of the operators' user name, and of the sentinel's path.
+            let requests = self.audit_log().containing_since(mark, &self.namespace).unwrap();
             let complete = requests.iter().any(|request| request.name == sentinel);
             complete.then(|| requests.into_iter().filter(|request| request.user == user).collect())
         })

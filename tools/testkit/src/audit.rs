@@ -72,12 +72,17 @@ impl AuditLog {
     /// The log has two entries for a watch or another long-running request, one at its start and one at its end. A
     /// watch is returned only for its start.
     pub fn since(&self, mark: Mark) -> io::Result<Vec<Request>> {
+        self.containing_since(mark, "")
+    }
+
+    /// Returns those requests of [`AuditLog::since`] whose line contains `part`. The other lines are not parsed.
+    pub fn containing_since(&self, mark: Mark, part: &str) -> io::Result<Vec<Request>> {
         let counts = |verb: &str, stage: &str| match stage {
             "ResponseStarted" => true,
             "ResponseComplete" | "Panic" => verb != "watch",
             _ => false,
         };
-        self.select(mark, counts)
+        self.select_lines(mark, |line| line.contains(part), counts)
     }
 
     /// Returns the requests of `user` since `mark` that RBAC denied.
@@ -98,14 +103,14 @@ impl AuditLog {
 
     /// Returns the watches that have ended since `mark`, regardless of when they started.
     pub fn watches_ended_since(&self, mark: Mark) -> io::Result<Vec<Request>> {
-        self.select(mark, |verb, stage| verb == "watch" && stage == "ResponseComplete")
+        self.select_lines(
+            mark,
+            |line| line.contains("\"watch\""),
+            |verb, stage| verb == "watch" && stage == "ResponseComplete",
+        )
     }
 
-    /// Returns the requests since `mark` for which `counts(verb, stage)` is true.
-    fn select(&self, mark: Mark, counts: impl Fn(&str, &str) -> bool) -> io::Result<Vec<Request>> {
-        self.select_lines(mark, |_| true, counts)
-    }
-
+    /// Returns the requests in the wanted lines since `mark` for which `counts(verb, stage)` is true.
     fn select_lines(
         &self,
         mark: Mark,

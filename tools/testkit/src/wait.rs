@@ -16,9 +16,9 @@ pub const DEADLINE: Duration = Duration::from_mins(4);
 /// The initial polling interval, which is short compared with anything that a control plane does.
 const TICK: Duration = Duration::from_millis(25);
 
-/// The longest polling interval. The interval grows to a tenth of the elapsed time, because a dozen tests that each
+/// The longest polling interval. The interval grows to a quarter of the elapsed time, because a dozen tests that each
 /// poll 40 times a second would load the machine.
-const LONGEST_TICK: Duration = Duration::from_millis(150);
+const LONGEST_TICK: Duration = Duration::from_millis(300);
 
 /// The polling interval for waits that take minutes, so that many concurrent waits add little load.
 const SLOW_TICK: Duration = Duration::from_millis(500);
@@ -129,7 +129,7 @@ where
             Ok(Err(seen)) => last = seen,
             Err(_) => return Err(format!("{last}; the attempt after that never finished")),
         }
-        let tick = (began.elapsed() / 10).min(LONGEST_TICK).max(tick);
+        let tick = (began.elapsed() / 4).min(LONGEST_TICK).max(tick);
         if Instant::now() + tick >= end {
             return Err(last);
         }
