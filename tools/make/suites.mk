@@ -47,7 +47,7 @@ FILTER ?=
 
 .PHONY: test-apiserver
 test-apiserver: test-programs ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
-	$(CARGO) test --locked --workspace --test apiserver -- $(FILTER)
+	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver -- $(FILTER)
 
 .PHONY: test-extended
 test-extended: ## Run the tests that `make test` ignores because they are slow or need the newest servers (FILTER=name)
@@ -56,7 +56,7 @@ test-extended: ## Run the tests that `make test` ignores because they are slow o
 # The skipped tests have their own targets.
 .PHONY: extended-unit extended-model extended-apiserver
 extended-unit: test-programs
-	$(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored \
+	$(call threads,2) $(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored \
 		--skip shared_inputs --skip isolated_command $(FILTER)
 
 # Optimized, because the model check visits millions of states.
@@ -67,8 +67,7 @@ extended-model: toolchain
 extended-apiserver: test-programs
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
-	@# More tests at once would overload two cores, and the operators' queries would time out.
-	$(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored --test-threads 9 \
+	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
 		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
 
 .PHONY: test-isolation
@@ -88,7 +87,7 @@ test-backends: binaries ## Test late, sparse and lost data on real Prometheus, V
 
 .PHONY: test-membership
 test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
-	$(SUITE) --test-threads 6 --skip membership::walk --skip membership::rabbitmq \
+	$(SUITE) --skip membership::walk --skip membership::rabbitmq \
 		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
 
 .PHONY: test-queues
@@ -108,7 +107,7 @@ test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flag
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
 	@# The tests also limit how many clusters run at once, so that the machine is not overloaded.
-	$(SUITE) --test-threads 6 membership::walk
+	$(SUITE) membership::walk
 
 .PHONY: test-rabbitmq
 test-rabbitmq: binaries ## Scale real RabbitMQ from 5 to 3 to 5 nodes, with sessions and queued messages (unpacks Debian's packages)
