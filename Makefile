@@ -65,7 +65,8 @@ demo: prerequisites ## Watch two workloads and an etcd cluster scale on a real c
 	@$(PROGRAMS)/demo
 
 .PHONY: test
-test: test-unit test-apiserver ## Run the unit tests, and the operator on real Kubernetes and Prometheus (FILTER=name)
+test: ## Run the unit tests, and the operator on real Kubernetes and Prometheus (FILTER=name)
+	@$(MAKE) --no-print-directory --keep-going test-unit test-apiserver
 
 .PHONY: help
 help: ## List the targets
