@@ -51,8 +51,8 @@ packages = missing=; for program in $(1); do command -v $$program >/dev/null || 
 		echo "missing:$$missing; installing $(2)"; \
 		apt-get update --quiet=2 && DEBIAN_FRONTEND=noninteractive apt-get install --quiet=2 --yes --no-install-recommends $(2) >/dev/null; fi
 
-.PHONY: toolchain prerequisites
-toolchain prerequisites:
+.PHONY: toolchain prerequisites ci-prerequisites
+toolchain prerequisites ci-prerequisites:
 	@CARGO=$(firstword $(CARGO)) $(MAKE_DIR)/prerequisites $@
 
 ##@ Start here (Linux; no cluster is needed)
