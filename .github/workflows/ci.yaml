@@ -20,6 +20,23 @@ jobs:
     - run: rustup toolchain install
     - name: Make room
       run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+    - name: Cache the servers and tools
+      uses: actions/cache@v4
+      with:
+        path: |
+          ~/.cache/metricautoscaler/downloads
+          ~/.cache/metricautoscaler/tools
+        key: servers-${{ runner.arch }}-${{ hashFiles('Makefile', 'tools/make/*.mk', 'tools/servers/go/**', 'tools/servers/src/**') }}
+    - name: Cache cargo's output
+      uses: actions/cache@v4
+      with:
+        path: |
+          ~/.cargo/registry
+          ~/.cache/metricautoscaler/target
+        key: cargo-${{ runner.arch }}-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.toml', 'Cargo.lock') }}
+        restore-keys: cargo-${{ runner.arch }}-${{ hashFiles('rust-toolchain.toml') }}-
     - name: Test
       # The tests of the testkit's isolation need root.
       run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run
+    - name: Let the runner read the caches
+      run: sudo chown --recursive "$USER" ~/.cache/metricautoscaler ~/.cargo/registry
