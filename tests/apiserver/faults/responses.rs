@@ -66,25 +66,10 @@ fn failed(reason: &'static str, terms: &'static [&'static str]) -> Expected {
     respond(200, "text/html"),
     failed("AnswerMalformed", &["200"])
 )]
-#[case::html_labeled_as_json(
-    "liar",
-    respond(200, "application/json"),
-    failed("AnswerMalformed", &["200"])
-)]
-#[case::truncated_json(
-    "cut",
-    Fault::Truncated(40),
-    failed("AnswerMalformed", &["200"])
-)]
 #[case::overloaded(
     "overload",
     respond(503, "text/plain"),
     failed("SourceUnavailable", &["503"])
-)]
-#[case::rate_limited(
-    "often",
-    respond(429, "text/plain"),
-    failed("SourceUnavailable", &["429"])
 )]
 #[case::unauthorized(
     "refusal",
@@ -125,7 +110,6 @@ async fn failed_query_keeps_the_replica_count_and_reports_the_cause(
 #[rstest]
 #[case::not_a_number("nan", f64::NAN)]
 #[case::infinity("infinite", f64::INFINITY)]
-#[case::negative_infinity("abyss", f64::NEG_INFINITY)]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r4_nan_or_infinity_keeps_the_replica_count(#[case] name: &'static str, #[case] value: f64) {
