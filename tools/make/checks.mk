@@ -88,7 +88,7 @@ verify: xtask tool-helm tool-kubectl ## Check generated files, the chart, the op
 
 .PHONY: presubmit
 presubmit: ## Run the checks and the main suites that need no root
-	@$(EACH); each fmt-check lint doc verify deny test test-extended test-side-by-side test-membership test-crash-walk
+	@$(EACH); each fmt-check lint doc verify deny test test-extended test-model test-tools test-side-by-side test-membership test-crash-walk
 
 .PHONY: clean
 clean: ## Remove cargo's build output; the cache of servers and tools stays

@@ -15,13 +15,13 @@ EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
 .PHONY: test-ci
 test-ci: ## The checks and suites that CI runs on every push
 	@($(call packages,curl ip,curl iproute2)) || code=1; $(MAKE) --no-print-directory ci-prerequisites; exit $${code:-0}
-	@$(EACH); each fmt-check deny verify lint test test-extended test-isolation test-shared test-side-by-side test-membership test-oldest
+	@$(EACH); each fmt-check deny verify lint test test-extended test-isolation test-shared test-side-by-side test-membership-main test-oldest
 
 .PHONY: test-all
 test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; more than three hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc semver check-other-systems test test-extended test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
+	$(EACH); each doc semver check-other-systems test test-extended test-model test-tools test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
 
 ##@ Single suites
 
@@ -51,24 +51,30 @@ test-apiserver: test-programs ## Test the operator against real etcd, kube-apise
 
 .PHONY: test-extended
 test-extended: ## Run the tests that `make test` ignores because they are slow or need the newest servers (FILTER=name)
-	@$(EACH); each extended-unit extended-model extended-apiserver
+	@$(EACH); each extended-unit extended-apiserver
 
 # The skipped tests have their own targets.
-.PHONY: extended-unit extended-model extended-apiserver
+.PHONY: extended-unit extended-apiserver
 extended-unit: test-programs
-	$(call threads,2) $(CARGO) test --locked --workspace --exclude acceptance --exclude model --tests --no-fail-fast -- --ignored \
-		--skip shared_inputs --skip isolated_command $(FILTER)
-
-# Optimized, because the model check visits millions of states.
-extended-model: toolchain
-	$(CARGO) test --locked --workspace --test faults --test interleavings --no-fail-fast \
-		$(foreach crate,autoscaler-core model,--config profile.dev.package.$(crate).opt-level=2) -- --ignored $(FILTER)
+	$(call threads,2) $(CARGO) test --locked --workspace $(addprefix --exclude=,acceptance model autoscaler-testkit vernemq-double) \
+		--tests --no-fail-fast -- --ignored --skip shared_inputs $(FILTER)
 
 extended-apiserver: test-programs
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
 	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
 		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
+
+# Optimized, because the model check visits millions of states.
+.PHONY: test-model
+test-model: toolchain ## Run the slow tests of the membership model: faults, and a short model check (FILTER=name)
+	$(CARGO) test --locked --workspace --test faults --test interleavings --no-fail-fast \
+		$(foreach crate,autoscaler-core model,--config profile.dev.package.$(crate).opt-level=2) -- --ignored $(FILTER)
+
+.PHONY: test-tools
+test-tools: test-programs ## Run the slow tests of the testkit and the simulated VerneMQ (FILTER=name)
+	$(call threads,3) $(CARGO) test --locked --workspace $(addprefix --test=,metrics_api plane prometheus contract kubelet) \
+		--no-fail-fast -- --ignored $(FILTER)
 
 .PHONY: test-isolation
 test-isolation: prerequisites ## Test that the namespaces and cgroups of real nodes leave nothing behind (needs root)
@@ -91,6 +97,16 @@ test-backends: binaries ## Test late, sparse and lost data on real Prometheus, V
 test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
 	$(SUITE) --skip membership::walk --skip membership::rabbitmq \
 		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
+
+# A join, a leave, an abort and a crash for etcd and for VerneMQ, and what only a real API server can show.
+MAIN_MEMBERSHIP_TESTS := etcd::real_etcd_scales_to_five etcd::real_etcd_keeps_its_members five_members_scale \
+	move_clients:: rebalance:: committed::m13_ upgraded:: api_key::m22_ m10_status_names rbac::membership_roles panels:: profiles::
+
+.PHONY: test-membership-main
+test-membership-main: binaries ## Run the part of test-membership that CI runs
+	@all=$$($(SUITE) --list); for name in $(MAIN_MEMBERSHIP_TESTS); do \
+		grep --quiet "^membership::$$name" <<<"$$all" || { echo "MAIN_MEMBERSHIP_TESTS: no test matches $$name" >&2; exit 1; }; done
+	$(SUITE) $(addprefix membership::,$(MAIN_MEMBERSHIP_TESTS))
 
 .PHONY: test-queues
 test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and print the guide's figures (needs micromamba; FILTER=Kafka)

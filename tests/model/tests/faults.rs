@@ -48,7 +48,7 @@ fn forgotten(budget: Budget) -> Cluster {
 #[case::misses_a_rejoined_member(faults::misses_a_rejoined_member, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }).on(Storage::Kept))]
 #[case::keeps_listeners_of_a_staying_member_closed(faults::keeps_listeners_of_a_staying_member_closed, forgotten(Budget { human: 1, ..QUIET }))]
 #[case::does_not_repeat_a_reverted_step(faults::does_not_repeat_a_reverted_step, forgotten(EVICT))]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn model_check_detects_each_deliberate_bug_in_the_state_machine(#[case] machine: Machine, #[case] start: Cluster) {
     let model = Interleavings::new(start, machine);
     let checker = model.checker().finish_when(HasDiscoveries::Any).spawn_bfs().join();
@@ -71,7 +71,7 @@ fn model_check_detects_each_deliberate_bug_in_the_state_machine(#[case] machine:
 #[case(2, 1, EVICT)]
 #[case(1, 2, LOAD)]
 #[case(2, 1, Budget { rejoin: 1, ..QUIET })]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn model_check_passes_for_the_real_state_machine(#[case] replicas: u8, #[case] desired: u8, #[case] budget: Budget) {
     let start = Cluster::new(replicas, desired, budget);
     let checker = Interleavings::new(start, step).checker().spawn_bfs().join();

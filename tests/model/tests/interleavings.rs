@@ -34,13 +34,13 @@ fn explore(start: Cluster) {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn undisturbed_scale_down_is_safe() {
     explore(Cluster::new(3, 1, Budget::NONE));
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn undisturbed_scale_up_is_safe() {
     explore(Cluster::new(1, 3, Budget::NONE));
 }
@@ -57,7 +57,7 @@ fn is_long() -> bool {
 const NONE: Budget = Budget::NONE;
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_brokers_crash_and_rejoin() {
     let short = Budget { rejoin: 1, ..NONE };
     let long = Budget {
@@ -69,7 +69,7 @@ fn scale_down_is_safe_when_brokers_crash_and_rejoin() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_with_leader_changes_and_late_requests() {
     let short = Budget {
         takeover: 1,
@@ -85,7 +85,7 @@ fn scale_down_is_safe_with_leader_changes_and_late_requests() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_load_returns_and_the_user_scales() {
     let short = Budget { flip: 1, ..NONE };
     let long = Budget { human: 1, ..short };
@@ -93,13 +93,13 @@ fn scale_down_is_safe_when_load_returns_and_the_user_scales() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_the_user_scales() {
     explore(Cluster::new(2, 1, Budget { human: 1, ..NONE }));
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_pods_are_evicted() {
     let short = Budget { evict: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
@@ -107,7 +107,7 @@ fn scale_down_is_safe_when_pods_are_evicted() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_up_is_safe_when_load_drops_and_the_user_scales() {
     let short = Budget { flip: 1, ..NONE };
     let long = Budget { human: 1, ..short };
@@ -115,7 +115,7 @@ fn scale_up_is_safe_when_load_drops_and_the_user_scales() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_the_profile_is_edited() {
     let short = Budget { edit: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
@@ -123,7 +123,7 @@ fn scale_down_is_safe_when_the_profile_is_edited() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_the_bounds_are_edited() {
     let short = Budget { bound: 1, ..NONE };
     let long = Budget { crash: 1, ..short };
@@ -131,7 +131,7 @@ fn scale_down_is_safe_when_the_bounds_are_edited() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_up_is_safe_when_the_bounds_are_edited() {
     let short = Budget { bound: 1, ..NONE };
     let long = Budget { flip: 1, ..short };
@@ -139,7 +139,7 @@ fn scale_up_is_safe_when_the_bounds_are_edited() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_the_autoscaler_is_paused() {
     let short = Budget { pause: 1, ..NONE };
     let long = Budget { flip: 1, ..short };
@@ -147,7 +147,7 @@ fn scale_down_is_safe_when_the_autoscaler_is_paused() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_with_parallel_pod_management() {
     let mut start = Cluster::new(3, 1, Budget::NONE);
     start.is_parallel = true;
@@ -160,7 +160,7 @@ fn scale_down_is_safe_with_parallel_pod_management() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_when_the_status_is_lost() {
     let short = Budget {
         wipe: 1,
@@ -174,7 +174,7 @@ fn scale_down_is_safe_when_the_status_is_lost() {
 /// In this kind of application, a drained member stays in the cluster until the other members forget it. Meanwhile it
 /// holds no data, and its listeners are closed.
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_for_members_that_must_be_forgotten() {
     let cluster = |members: u8, budget: Budget| Cluster {
         system: System::IsForgotten,
@@ -186,7 +186,7 @@ fn scale_down_is_safe_for_members_that_must_be_forgotten() {
 
 /// A member stays on the application's exclude list even after its pod is removed.
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_for_members_on_an_exclude_list() {
     let disturbances = [
         (3, Budget { flip: 1, ..NONE }),
@@ -210,7 +210,7 @@ fn scale_down_is_safe_for_members_on_an_exclude_list() {
 }
 
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_is_safe_with_retained_pvcs() {
     let short = Budget { human: 1, ..NONE };
     let long = Budget { rejoin: 1, ..short };
@@ -220,7 +220,7 @@ fn scale_down_is_safe_with_retained_pvcs() {
 /// When two or three members remain, their member lists can disagree. Each disturbance is tested alone. A late request
 /// is also tested together with a leader change.
 #[test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-model"]
 fn scale_down_from_three_or_four_members_is_safe_under_each_disturbance() {
     let disturbances = [
         Budget { late: 1, ..NONE },

@@ -20,7 +20,7 @@ async fn get(plane: &ControlPlane, path: &str) -> Result<Value, String> {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn fake_metrics_api_is_reachable_through_the_api_server() {
     let plane = ControlPlane::start(PlaneOptions::default()).await.unwrap();
     let metrics = MetricsApi::start(&plane, |asked| match (&asked.subject, asked.metric.as_str()) {

@@ -55,7 +55,7 @@ async fn ready(sets: &Api<StatefulSet>) -> Option<i32> {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn stateful_set_pods_become_ready_and_are_removed_on_scale_down() {
     let plane = plane().await;
     let namespace = plane.namespace("ready").await.unwrap();
@@ -82,7 +82,7 @@ async fn stateful_set_pods_become_ready_and_are_removed_on_scale_down() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn service_account_without_permissions_is_denied_and_audited() {
     let plane = plane().await;
     let namespace = plane.namespace("rights").await.unwrap();
@@ -130,7 +130,7 @@ async fn service_account_without_permissions_is_denied_and_audited() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn rejected_apply_returns_the_api_servers_message() {
     let error = plane()
         .await
@@ -144,7 +144,7 @@ async fn rejected_apply_returns_the_api_servers_message() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn kubeconfig_via_a_proxy_works_until_the_proxy_is_cut() {
     let plane = plane().await;
     let proxy = TcpProxy::start(plane.api_server_address());
@@ -162,7 +162,7 @@ async fn kubeconfig_via_a_proxy_works_until_the_proxy_is_cut() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn api_server_keeps_its_data_across_kill_pause_and_restart() {
     let plane = ControlPlane::start(PlaneOptions::default()).await.unwrap();
     let namespace = plane.namespace("kept").await.unwrap();
@@ -192,7 +192,7 @@ async fn api_server_keeps_its_data_across_kill_pause_and_restart() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn control_plane_is_cleaned_up_when_its_parent_process_is_killed() {
     let mut parent = Command::new(env!("CARGO_BIN_EXE_testkit"));
     let mut parent = parent

@@ -20,7 +20,7 @@ async fn prometheus() -> &'static Prometheus {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn scraped_counter_has_the_configured_rate() {
     let (prometheus, exporter) = (prometheus().await, Exporter::start());
     let series = r#"mqtt_publish_received{node="VerneMQ@10.0.0.1",mqtt_version="4"}"#;
@@ -40,7 +40,7 @@ async fn scraped_counter_has_the_configured_rate() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn series_go_stale_when_their_scrape_target_fails_or_is_removed() {
     let (prometheus, exporter) = (prometheus().await, Exporter::start());
     exporter.set("fake_load", 30.0);
@@ -62,7 +62,7 @@ async fn series_go_stale_when_their_scrape_target_fails_or_is_removed() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn backfilled_history_can_be_queried_immediately() {
     let hour = Duration::from_hours(1);
     let options = PrometheusOptions::default()
@@ -87,7 +87,7 @@ async fn backfilled_history_can_be_queried_immediately() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn restarted_prometheus_keeps_its_port_and_its_data() {
     let prometheus = Prometheus::start(PrometheusOptions::default()).await.unwrap();
     let exporter = Exporter::start();
@@ -111,7 +111,7 @@ async fn restarted_prometheus_keeps_its_port_and_its_data() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn invalid_configuration_is_reported_with_the_servers_error() {
     let options = PrometheusOptions::default().with_configuration("scrape_configs: [{job: a}]");
     let error = Prometheus::start(options).await.unwrap_err();
@@ -120,7 +120,7 @@ async fn invalid_configuration_is_reported_with_the_servers_error() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn custom_configuration_replaces_the_generated_one() {
     let exporter = Exporter::start();
     exporter.set(r#"huaweicloud_sys_elb_m7_in_Bps{lbaas_listener_id="a1b2"}"#, 3500.0);
@@ -140,7 +140,7 @@ async fn custom_configuration_replaces_the_generated_one() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn fault_proxy_is_transparent_until_a_fault_is_injected() {
     let prometheus = prometheus().await;
     let proxy = FaultProxy::start(prometheus.address());

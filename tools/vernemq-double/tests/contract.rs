@@ -14,7 +14,7 @@ fn program() -> &'static Path {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn vernemq_simulator_passes_every_case_of_its_contract() {
     let part = std::env::var("ROW").unwrap_or_default();
     let rows = contract::rows().into_iter().filter(|row| row.name.contains(&part));

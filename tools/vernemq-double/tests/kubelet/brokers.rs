@@ -13,7 +13,7 @@ use kube::api::{Api, DeleteParams};
 use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn stateful_set_starts_in_order_and_forms_a_cluster() {
     let node = TestNode::new("order").await;
     node.brokers(&node.options(3)).await;
@@ -51,7 +51,7 @@ async fn stateful_set_starts_in_order_and_forms_a_cluster() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn exited_process_restarts_in_the_same_pod_with_the_same_data() {
     let node = TestNode::new("restart").await;
     node.brokers(&node.options(2)).await;
@@ -87,7 +87,7 @@ async fn exited_process_restarts_in_the_same_pod_with_the_same_data() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn statefulset_removes_a_pod_only_once_the_pods_with_lower_ordinals_are_ready() {
     let node = TestNode::new("shrink").await;
     let options = SetOptions {
@@ -126,7 +126,7 @@ async fn statefulset_removes_a_pod_only_once_the_pods_with_lower_ordinals_are_re
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn departed_broker_can_rejoin_only_if_its_pvc_was_deleted() {
     for (policy, grown) in [("Retain", 1), ("Delete", 2)] {
         let node = TestNode::new("claims").await;
@@ -160,7 +160,7 @@ async fn departed_broker_can_rejoin_only_if_its_pvc_was_deleted() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn force_deleted_pod_keeps_running_on_a_partitioned_node() {
     let node = TestNode::new("force").await;
     node.brokers(&node.options(1)).await;
@@ -189,7 +189,7 @@ async fn force_deleted_pod_keeps_running_on_a_partitioned_node() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn node_loss_kills_the_process_but_keeps_the_pod() {
     let node = TestNode::new("lost").await;
     node.brokers(&node.options(1)).await;

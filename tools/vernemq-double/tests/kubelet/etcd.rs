@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::test_node::{SOON, TestNode};
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn three_etcd_pods_form_a_cluster_and_keep_written_keys() {
     let node = TestNode::new("etcd").await;
     let program = Versions::default().locate(Program::Etcd).unwrap();

@@ -83,7 +83,7 @@ impl<'a> ManualScaler<'a> {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn checker_accepts_a_scale_down_with_a_proof_and_flags_one_without() {
     let node = TestNode::new("walk").await;
     node.brokers(&node.options(3)).await;
@@ -115,7 +115,7 @@ async fn checker_accepts_a_scale_down_with_a_proof_and_flags_one_without() {
 }
 
 #[tokio::test]
-#[ignore = "slow, and tests only a test tool: make test-extended"]
+#[ignore = "slow: make test-tools"]
 async fn write_of_a_killed_client_takes_effect_only_if_the_proxy_had_forwarded_it() {
     let node = TestNode::new("sides").await;
     node.brokers(&node.options(3)).await;
