@@ -16,9 +16,8 @@ BUILT := $(or $(CARGO_TARGET_DIR),target)
 PROGRAMS := $(BUILT)/debug
 # `$(WITH_SERVERS) demo|tests COMMAND` obtains the servers of the local control plane while the command runs.
 WITH_SERVERS := $(CARGO) build --locked --quiet --package servers && $(PROGRAMS)/fetch-servers
-# $(call threads,N) is N tests for each core, and at most 16, because they share one control plane. The tests with servers
-# often wait. Unit tests keep cargo's default of one for each core.
-threads = RUST_TEST_THREADS=$${RUST_TEST_THREADS:-$$(count=$$(($(1) * $$(nproc))); echo $$((count < 16 ? count : 16)))}
+# $(call threads,N) runs N tests per core, for the suites that wait for servers. Unit tests keep the default of one.
+threads = RUST_TEST_THREADS=$${RUST_TEST_THREADS:-$$($(PROGRAMS)/testkit threads $(1))}
 # Runs the tests of tests/apiserver that the following arguments select, including the ignored ones.
 SUITE := $(call threads,3) $(CARGO) test --locked --workspace --test apiserver -- --include-ignored
 # Relative to this file, because `make previous` runs it in the directory of another version.

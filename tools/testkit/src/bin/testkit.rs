@@ -38,6 +38,9 @@ enum Command {
         #[arg(trailing_var_arg = true)]
         command: Vec<String>,
     },
+    /// Print how many tests to run at once. Unlike `nproc`, this follows a container's CPU limit. The number is at most
+    /// 16, because the tests share one control plane.
+    Threads { per_core: usize },
     /// Start Prometheus and a control plane whose pods become Ready. Runs until Ctrl-C or the end of standard input.
     Up,
 }
@@ -61,6 +64,10 @@ fn main() -> anyhow::Result<ExitCode> {
         Command::Nodes { image, command } => {
             let runtime = tokio::runtime::Runtime::new().context("failed to start threads")?;
             return runtime.block_on(nodes(image, &command));
+        }
+        Command::Threads { per_core } => {
+            let cores = std::thread::available_parallelism().map_or(1, usize::from);
+            println!("{}", (per_core * cores).min(16));
         }
         Command::Up => tokio::runtime::Runtime::new()
             .context("failed to start threads")?
