@@ -33,7 +33,12 @@ async fn r22_min_replicas_is_restored_despite_repeated_reverts() {
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("Deployment", "web").await, 1);
     env.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    env.wait_wanted("Deployment", "web", 2).await;
+    env.wait_status("web", "the three edits are evaluated", |status| {
+        (status.observed_generation == Some(4)).then_some(())
+    })
+    .await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
     let status = env.wait_status("web", "the correction is reported", |status| {
         (status.current_replicas == Some(2)).then(|| status.clone())
     });

@@ -19,6 +19,7 @@ const MINUTE: Duration = Duration::from_mins(1);
 /// Starts a Prometheus whose `max(load)` has been 100, and 400 for one hour a day. Today that hour would begin `minutes`
 /// after the start of this minute, but the live load stays at 100.
 async fn with_daily_step(name: &str, minutes: u64) -> TestEnv {
+    // Start the control plane before reading the clock.
     plane().await;
     let second = u64::try_from(Timestamp::now().as_second() % 60).unwrap();
     let load = move |age: Duration| {

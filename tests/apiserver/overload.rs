@@ -113,9 +113,9 @@ async fn r28_only_lease_requests_get_the_leader_election_priority_level() {
     env.plane.apply(&schema).await.unwrap();
     let level = "get prioritylevelconfiguration leader-election -ojsonpath={.metadata.uid}";
     let level = env.typed(level, "").await.unwrap();
-    let token = env
-        .plane
-        .service_account_token(&env.namespace, "metric-autoscaler", DEADLINE * 10);
+    let token =
+        env.plane
+            .service_account_token(&env.namespace, "metric-autoscaler", std::time::Duration::from_hours(1));
     let client = env.plane.client_for_token(&token.await.unwrap());
     let is_on_the_level = async |group: &str, object: &str| {
         let path = format!("/apis/{group}/v1/namespaces/{}/{object}", env.namespace);

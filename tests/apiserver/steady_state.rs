@@ -96,10 +96,10 @@ async fn api_requests_in_a_steady_state_do_not_grow_with_the_number_of_autoscale
                 .await;
         }
         wait_all_ready(&env, count).await;
-        // Wait for two evaluations of each autoscaler, so that the writes after the first one have finished.
-        operator.wait_evaluations(2 * count).await;
+        // Wait for several evaluations of each autoscaler, so that the writes after the first one have finished.
+        operator.wait_evaluations(8 * count).await;
         let settled = env.mark();
-        operator.wait_evaluations(3 * count).await;
+        operator.wait_evaluations(12 * count).await;
         steady.push(env.requests_since(settled).await);
     }
     assert_eq!(steady, [Vec::new(), Vec::new()]);

@@ -11,7 +11,7 @@ use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 
 use common::{checked, context, outcome};
 
-/// The sample interval. It is long enough that a slow test machine does not look like a missed scrape.
+/// The sample interval.
 const STEP: Duration = Duration::from_secs(30);
 const TEN_MINUTES: Duration = Duration::from_mins(10);
 

@@ -39,7 +39,8 @@ async fn start() -> (Server, Prometheus) {
                 .with_history(series("up"), span, step, |_| 1.0);
         }
     }
-    let options = options.with_history(r#"begun{job="slow",instance="0"}"#, Duration::ZERO, minutes(1), count);
+    // A series with only one sample.
+    let options = options.with_history(r#"begun{job="slow",instance="0"}"#, Duration::ZERO, minutes(60), count);
     // One of two series, which are scraped every two minutes, has missed its last but one scrape. Its two parts have
     // their labels in different orders, or the second would replace the first.
     let options = options

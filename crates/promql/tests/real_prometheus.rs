@@ -166,20 +166,21 @@ async fn r2_reading_is_partial_right_after_a_prometheus_outage() {
     assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
 }
 
-/// One pod replaced another after a gap of two minutes. The number of series is unchanged, but the rate is a fifth too
-/// low.
+/// One pod replaced another after a gap of ten minutes. The number of series is unchanged, but the rate is a fifth too
+/// low. The range is long, so that the gap stays in it during the test.
 #[tokio::test]
 async fn r2_reading_is_partial_if_the_range_lacks_over_a_tenth_of_its_samples() {
     let minutes = Duration::from_mins;
     let options = PrometheusOptions::default()
-        .with_history_until(requests("web-0"), (minutes(15), minutes(6)), SECOND, steadily)
-        .with_history(requests("web-1"), minutes(4), SECOND, steadily);
+        .with_history_until(requests("web-0"), (minutes(150), minutes(50)), SECOND, steadily)
+        .with_history(requests("web-1"), minutes(40), SECOND, steadily);
     let server = start(options).await;
-    assert_eq!(server.value("count(requests_total offset 5m)").await, Some(1.0));
-    let rate = server.value(PER_SECOND).await.unwrap();
+    assert_eq!(server.value("count(requests_total offset 50m)").await, Some(1.0));
+    let long_rate = "sum(rate(requests_total[50m]))";
+    let rate = server.value(long_rate).await.unwrap();
     assert!((70.0..90.0).contains(&rate), "{rate}");
-    let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
-    let look_back = SignedDuration::from_mins(5);
+    let reading = read_and_probe(&server, &query(long_rate), &context()).await;
+    let look_back = SignedDuration::from_mins(50);
     assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
 }
 

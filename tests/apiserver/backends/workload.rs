@@ -10,7 +10,7 @@ use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::number;
-use autoscaler_testkit::wait::{eventually_slowly, within};
+use autoscaler_testkit::wait::{DEADLINE, eventually_slowly, within};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, Patch, PatchParams};
@@ -27,8 +27,6 @@ use crate::test_env::{Operator, TestEnv};
 /// The scaled-down equivalent of 5 minutes, in seconds. It is used for ranges, lookbacks, the idle time and the default
 /// stabilization window.
 pub(super) const RANGE: u32 = 20;
-/// The longest wait for one step, which can include several ranges and windows.
-const DEADLINE: Duration = Duration::from_mins(3);
 
 pub(super) const REQUESTS: &str = r#"http_server_requests_seconds_count{uri="/orders",status="200"}"#;
 /// A query for the request rate. In all queries, `shop` is replaced with the namespace of the run.

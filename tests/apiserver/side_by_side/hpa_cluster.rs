@@ -5,11 +5,10 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use autoscaler_testkit::metrics_api::{Answer, Measured, MetricRequest, MetricsApi};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use futures::stream::{self, StreamExt};
 use k8s_openapi::api::autoscaling::v2::HorizontalPodAutoscaler;
 use k8s_openapi::api::core::v1::{Pod, ServiceAccount};
@@ -22,9 +21,6 @@ use serde_json::{Value, json};
 use crate::side_by_side::case::{Case, DOWNSCALE_STABILIZATION, Kind};
 use crate::side_by_side::pods::PodLoad;
 use crate::side_by_side::series::Sample;
-
-/// The timeout of every wait. It is generous because the machine may be busy.
-pub(crate) const DEADLINE: Duration = Duration::from_mins(2);
 
 const GROUP: &str = "side-by-side.example.com";
 

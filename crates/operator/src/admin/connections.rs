@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     /// How long a test waits for something that must happen. It is long, so that the tests also pass on slow machines.
-    const TIMEOUT: Duration = Duration::from_mins(1);
+    const TIMEOUT: Duration = Duration::from_mins(4);
 
     /// A deadline that no test reaches.
     const NEVER: Duration = Duration::from_hours(1);

@@ -5,12 +5,12 @@ use std::fs;
 use autoscaler_testkit::kubelet::sets::SetOptions;
 use autoscaler_testkit::process::Signal;
 use autoscaler_testkit::recorder::Heard;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt;
 use kube::api::{Api, DeleteParams};
 
-use crate::test_node::{SOON, TestNode};
+use crate::test_node::TestNode;
 
 #[tokio::test]
 #[ignore = "slow: make test-tools"]
@@ -66,7 +66,7 @@ async fn exited_process_restarts_in_the_same_pod_with_the_same_data() {
         node.broker("broker-1").leave(&member).await.unwrap().json["text"],
         "Done"
     );
-    let after = eventually("a second container", SOON, || async {
+    let after = eventually("a second container", DEADLINE, || async {
         let container = node.container("broker-1").await;
         (container.restart_count == 1 && container.ready).then_some(container)
     })
@@ -79,7 +79,7 @@ async fn exited_process_restarts_in_the_same_pod_with_the_same_data() {
     node.wait_members("broker-1", 1).await;
 
     node.kubelet.signal(&node.namespace, "broker-1", Signal::KILL).unwrap();
-    let killed = eventually("a third container", SOON, || async {
+    let killed = eventually("a third container", DEADLINE, || async {
         let container = node.container("broker-1").await;
         (container.restart_count == 2).then_some(container)
     });
@@ -97,14 +97,14 @@ async fn statefulset_removes_a_pod_only_once_the_pods_with_lower_ordinals_are_re
     node.brokers(&options).await;
     node.wait_members("broker-0", 3).await;
     node.kubelet.signal(&node.namespace, "broker-0", Signal::STOP).unwrap();
-    eventually("broker-0 not ready", SOON, || async {
+    eventually("broker-0 not ready", DEADLINE, || async {
         !node.container("broker-0").await.ready
     })
     .await;
     node.scale(2).await;
     // The controller has seen the new replica count, but does not delete the pod yet.
     let sets: Api<StatefulSet> = Api::namespaced(node.client.clone(), &node.namespace);
-    eventually("the count seen", SOON, || async {
+    eventually("the count seen", DEADLINE, || async {
         let set = sets.get("broker").await.unwrap();
         set.status.unwrap().observed_generation == set.metadata.generation
     })
@@ -146,7 +146,7 @@ async fn departed_broker_can_rejoin_only_if_its_pvc_was_deleted() {
         node.gone("broker-1").await;
         if policy == "Delete" {
             let claims = node.claims();
-            eventually("the claim gone", SOON, || async {
+            eventually("the claim gone", DEADLINE, || async {
                 claims.get_opt("data-broker-1").await.unwrap().is_none()
             })
             .await;
@@ -171,7 +171,7 @@ async fn force_deleted_pod_keeps_running_on_a_partitioned_node() {
         .delete("broker-0", &DeleteParams::default().grace_period(0))
         .await
         .unwrap();
-    eventually("a new pod", SOON, || async {
+    eventually("a new pod", DEADLINE, || async {
         node.pods()
             .get_opt("broker-0")
             .await
@@ -181,7 +181,7 @@ async fn force_deleted_pod_keeps_running_on_a_partitioned_node() {
     .await;
     assert!(broker.get("/health/ping").await.is_ok());
     node.kubelet.heal().await.unwrap();
-    eventually("the old process gone", SOON, || async {
+    eventually("the old process gone", DEADLINE, || async {
         broker.get("/health/ping").await.is_err()
     })
     .await;
@@ -198,7 +198,7 @@ async fn node_loss_kills_the_process_but_keeps_the_pod() {
     assert!(broker.get("/health/ping").await.is_err());
     let pod = node.pods().get("broker-0").await.unwrap();
     node.kubelet.heal().await.unwrap();
-    eventually("its process again", SOON, || async {
+    eventually("its process again", DEADLINE, || async {
         let container = node.container("broker-0").await;
         container.ready && container.restart_count == 1
     })

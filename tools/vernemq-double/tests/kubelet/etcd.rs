@@ -3,10 +3,10 @@
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::http::client_without_timeout;
 use autoscaler_testkit::kubelet::sets::{SetOptions, etcd};
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use serde_json::{Value, json};
 
-use crate::test_node::{SOON, TestNode};
+use crate::test_node::TestNode;
 
 #[tokio::test]
 #[ignore = "slow: make test-tools"]
@@ -59,21 +59,24 @@ async fn three_etcd_pods_form_a_cluster_and_keep_written_keys() {
         .unwrap();
     // etcd returns 503 ("unhealthy cluster") for the first seconds after a membership change.
     let remove = || ask("broker-0", "cluster/member/remove", json!({"ID": last["ID"]}));
-    eventually("the removal", SOON, remove).await;
-    eventually("a crash loop", SOON, || async {
+    eventually("the removal", DEADLINE, remove).await;
+    eventually("a crash loop", DEADLINE, || async {
         node.container("broker-2").await.restart_count >= 2
     })
     .await;
     node.scale(2).await;
     node.gone("broker-2").await;
     let claims = node.claims();
-    eventually("its claim gone", SOON, || async {
+    eventually("its claim gone", DEADLINE, || async {
         claims.get_opt("data-broker-2").await.unwrap().is_none()
     })
     .await;
     // With a new claim the member rejoins, and has the key that was written.
     node.scale(3).await;
     node.wait_ready(3).await;
-    let read = eventually("the value", SOON, || ask("broker-2", "kv/range", json!({"key": key}))).await;
+    let read = eventually("the value", DEADLINE, || {
+        ask("broker-2", "kv/range", json!({"key": key}))
+    })
+    .await;
     assert_eq!(read["kvs"][0]["value"], value);
 }

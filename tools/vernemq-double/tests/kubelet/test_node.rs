@@ -1,21 +1,18 @@
 //! The test fixture: a namespace, a node with a test kubelet, and a StatefulSet of brokers or other members.
 
 use std::path::Path;
-use std::time::Duration;
 
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::vernemq::Broker;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerStatus, PersistentVolumeClaim, Pod};
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
-
-pub(crate) const SOON: Duration = Duration::from_mins(2);
 
 pub(crate) async fn plane() -> &'static ControlPlane {
     static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
@@ -81,7 +78,7 @@ impl TestNode {
     pub(crate) async fn wait_ready(&self, count: u32) {
         let sets: Api<StatefulSet> = Api::namespaced(self.client.clone(), &self.namespace);
         let wanted = i32::try_from(count).unwrap();
-        eventually(&format!("{count} ready pods"), SOON, || async {
+        eventually(&format!("{count} ready pods"), DEADLINE, || async {
             let set = sets.get("broker").await.unwrap();
             let status = set.status.unwrap_or_default();
             let is_new = status.observed_generation == set.metadata.generation;
@@ -97,7 +94,7 @@ impl TestNode {
 
     pub(crate) async fn gone(&self, pod: &str) {
         let pods = self.pods();
-        eventually(&format!("{pod} gone"), SOON, || async {
+        eventually(&format!("{pod} gone"), DEADLINE, || async {
             pods.get_opt(pod).await.unwrap().is_none()
         })
         .await;
@@ -119,7 +116,7 @@ impl TestNode {
     }
 
     pub(crate) async fn wait_members(&self, pod: &str, count: usize) {
-        eventually(&format!("{pod} has {count} members"), SOON, || async {
+        eventually(&format!("{pod} has {count} members"), DEADLINE, || async {
             let broker = self.broker_now(pod).ok_or("its process does not run")?;
             let members = broker.members().await?;
             if members.len() == count && members.values().all(|runs| *runs) {

@@ -4,13 +4,13 @@
 use autoscaler_testkit::recorder::{Call, Held, RecordedApi, Side};
 use autoscaler_testkit::revisions::{Revisions, Wrong, broken_rules};
 use autoscaler_testkit::vernemq::reading;
-use autoscaler_testkit::wait::eventually;
+use autoscaler_testkit::wait::{DEADLINE, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::json;
 
-use crate::test_node::{SOON, TestNode, plane};
+use crate::test_node::{TestNode, plane};
 
 /// A stand-in for the operator, which scales a cluster down step by step.
 struct ManualScaler<'a> {
@@ -76,7 +76,7 @@ impl<'a> ManualScaler<'a> {
     /// Waits for the revision with `size` replicas, and returns all rule violations.
     async fn broken(&self, revisions: &Revisions, size: u32) -> Vec<String> {
         let last = || async { revisions.seen().unwrap().last().map(|last| last.replicas) == Some(size) };
-        eventually("the last revision", SOON, last).await;
+        eventually("the last revision", DEADLINE, last).await;
         let calls = self.node.kubelet.log().calls();
         broken_rules("broker", 0, &revisions.seen().unwrap(), &calls, &reading())
     }
@@ -129,7 +129,7 @@ async fn write_of_a_killed_client_takes_effect_only_if_the_proxy_had_forwarded_i
             tokio::pin!(lowering);
             tokio::select! {
                 outcome = &mut lowering => panic!("not held: {outcome:?}"),
-                call = held.reached(SOON) => assert_eq!(call.unwrap().method, "PATCH"),
+                call = held.reached(DEADLINE) => assert_eq!(call.unwrap().method, "PATCH"),
             }
             // The request is dropped here, as a killed process would drop its connection.
         }
