@@ -274,6 +274,7 @@ async fn operator_without_api_server_is_live_but_not_ready() {
     let env = TestEnv::new("leader").await;
     let network = TcpProxy::start(env.plane.api_server_address());
     network.cut();
+    // The delay between two attempts follows the lease duration.
     let operator = env.start_operator_via(network.address(), "a", SHORT_LEASE).await;
     let (status, text) = eventually("the operator responds", DEADLINE, || operator.get("/readyz")).await;
     assert!(

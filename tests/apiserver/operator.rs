@@ -12,15 +12,15 @@ use serde_json::json;
 
 use crate::test_env::TestEnv;
 
-/// The operator's default flags, for a test that waits for a renewal or the expiry of the Lease.
+/// The production defaults, for a test that waits for a renewal or the expiry of the Lease.
 pub(crate) const SHORT_LEASE: &[&str] = &["--lease-duration=30", "--api-timeout=5"];
 
-/// The operator's default flag, for a test that waits for a request to time out.
+/// The production default, for a test that waits for a request to time out.
 pub(crate) const SHORT_API_TIMEOUT: &[&str] = &["--api-timeout=5"];
 
 impl TestEnv {
-    /// Kills the leader, and spares the next one the wait for the Lease to expire. A Lease that was released long ago
-    /// is free at once, and like an expired one, gives no clean handover (R16).
+    /// Kills the leader, and marks its Lease as released long ago. The next leader acquires it at once, but as after
+    /// an expiry, without a clean handover (R16).
     pub(crate) async fn crash(&self, leader: Operator) {
         leader.process.kill();
         let released = json!({"holderIdentity": "", "acquireTime": null, "renewTime": "2000-01-01T00:00:00.000000Z"});

@@ -64,7 +64,7 @@ impl SecondPlane {
         }
     }
 
-    /// Returns the shared control plane for exclusive use. The caller may replace the CRD, and must restore it.
+    /// Returns the second control plane for exclusive use. The caller may replace the CRD, and must restore it.
     pub(crate) async fn exclusive() -> (&'static ControlPlane, RwLockWriteGuard<'static, ()>) {
         (&Self::shared().await.plane, CRD.write().await)
     }

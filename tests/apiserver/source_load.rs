@@ -87,7 +87,7 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
 
     let operator = env.operator().await;
     let window = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
-    // A probe must end within the interval, and takes longer with thousands of scrape targets.
+    // These probes would saturate Prometheus if they came every second, above all with thousands of scrape targets.
     let interval = if others_down > 1 { 6 } else { 2 };
     let fields = json!({"metrics": [metric(query)], "behavior": window, "intervalSeconds": interval});
     env.create(&env.beta("StatefulSet", "web", fields)).await;

@@ -443,8 +443,8 @@ impl TestEnv {
         self.wait_summary_mentions(name, &["wake", "dataChecks"]).await;
     }
 
-    /// Returns the autoscaler's events that have this reason. The operator sends them after the status, so wait for
-    /// the end of the evaluation first.
+    /// Returns the autoscaler's events that have this reason. The operator sends them after the status, so the
+    /// caller must first wait for the evaluation to end.
     pub(crate) async fn events(&self, name: &str, reason: &str) -> Vec<Event> {
         let api: Api<Event> = Api::namespaced(self.client.clone(), &self.namespace);
         let selected = ListParams::default().fields(&format!("involvedObject.name={name},reason={reason}"));

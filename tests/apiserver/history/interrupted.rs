@@ -52,7 +52,7 @@ async fn change_that_a_crashed_leader_did_not_record_counts_against_the_scaling_
     env.revoke_permissions(&status).await;
     env.set_load(900.0).await;
     env.wait_wanted("Deployment", "web", 5).await;
-    Stop::Killed.apply(&env, first).await;
+    env.crash(first).await;
     assert_eq!(env.status("web").await.last_replicas, Some(2));
     env.restore_permissions(&status).await;
 

@@ -62,7 +62,7 @@ async fn scale_down_waits_for_a_cooldown_that_began_before_a_restart() {
     let cooldown = format!("  cooldown: {{scaleDownSeconds: {SECONDS}}}\n");
     env.autoscale("web", "Deployment", "web", &cooldown).await;
     env.wait_wanted("Deployment", "web", 3).await;
-    Stop::Killed.apply(&env, first).await;
+    env.crash(first).await;
     env.set_load(100.0).await;
     let _second = env.operator_with("second", &[]).await;
     env.wait_wanted("Deployment", "web", 1).await;

@@ -22,7 +22,7 @@ pub(crate) struct Authorizer {
 
 impl Authorizer {
     /// Starts the webhook on its own thread, because it must outlive the runtime of any single test.
-    pub(crate) fn start() -> Self {
+    pub(super) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         listener.set_nonblocking(true).unwrap();
@@ -39,7 +39,7 @@ impl Authorizer {
     }
 
     /// Returns the API server flags that send each request that RBAC does not allow to this webhook.
-    pub(crate) fn arguments(&self) -> [String; 4] {
+    pub(super) fn arguments(&self) -> [String; 4] {
         let kubeconfig =
             Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("authorizer-{}.yaml", self.address.port()));
         let (user, cluster) = (

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use reqwest::{Certificate, Client, ClientBuilder, RequestBuilder};
 
-/// The request timeout, which leaves a wait the time for further attempts.
+/// The request timeout. It is shorter than the deadline of a wait, so that the wait can poll again.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Returns a client that trusts only the CA `authority` (DER). Without a CA it supports only plain HTTP.

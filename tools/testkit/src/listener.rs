@@ -108,8 +108,8 @@ impl Listener {
     }
 }
 
-/// Stops listening. To drop the socket is not enough, because a child that another thread has forked keeps a copy until
-/// it calls exec. A shutdown applies to all copies.
+/// Stops listening. Dropping the socket is not enough, because a child that another thread has forked keeps a copy
+/// until it calls exec. A shutdown applies to all copies.
 fn stop_listening(listener: TcpListener) -> io::Result<()> {
     std::net::TcpStream::from(OwnedFd::from(listener.into_std()?)).shutdown(Shutdown::Both)
 }

@@ -143,8 +143,8 @@ impl PrometheusOptions {
         self
     }
 
-    /// Ends all backfilled series at the server's start. A test that also scrapes needs this, because Prometheus rejects
-    /// a sample that is older than the last backfilled one.
+    /// Ends all backfilled series at the server's start. A test that also scrapes needs this, because Prometheus
+    /// rejects a sample that is older than the last backfilled one.
     #[must_use]
     pub fn with_scrapes_after_history(mut self) -> Self {
         self.scrapes_after_history = true;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// The deadline for anything that must happen. It costs nothing on success, and allows for a busy machine. It is below the
-/// five minutes of the default stabilization window and lookback, so that a test fails if one of them wrongly applies.
+/// The deadline for anything that must happen. It costs nothing on success, and allows for a busy machine. It is below
+/// the five minutes of the default window and lookback, so that a test fails if one of them wrongly applies.
 pub const DEADLINE: Duration = Duration::from_mins(4);
 
 /// The initial polling interval, which is short compared with anything that a control plane does.

@@ -108,7 +108,7 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
     if let Err(error) = &seen.pods {
         return unusable(format!("they are not known: {error}"));
     }
-    // Use less than half of the interval, so that a hanging query does not delay the next evaluation.
+    // Use a short deadline, because the metrics have already taken a part of the interval.
     let timeout = QueryDeadline::begin_short(context, seen.spec.interval);
     let measured = read(seen, &spec.query, timeout, |_| true).await;
     if let [cause @ Cause::ShortRange { .. }] = measured.checked.causes.as_slice() {

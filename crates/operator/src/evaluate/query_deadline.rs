@@ -8,11 +8,10 @@ use tokio::time::Instant;
 
 use crate::context::Context;
 
-/// The default of `--min-interval`. A shorter interval does not shorten the deadline, because a source responds no
-/// sooner for it.
-const SHORTEST_INTERVAL: Duration = Duration::from_secs(5);
+/// A shorter interval does not shorten the deadline, because a source's response time does not depend on it.
+const DEFAULT_MIN_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A deadline that keeps a hanging query from delaying the next evaluation.
+/// The deadline of a step's queries. With the default `--min-interval`, it is shorter than the interval.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct QueryDeadline {
     length: Duration,
@@ -26,13 +25,13 @@ impl QueryDeadline {
         Self::from_share(context.settings.query_timeout, interval, 0.8)
     }
 
-    /// Starts a deadline of less than half of the interval.
+    /// Starts a deadline with half the usual share of the interval.
     pub(super) fn begin_short(context: &Context, interval: Duration) -> Self {
         Self::from_share(context.settings.query_timeout, interval, 0.4)
     }
 
     fn from_share(query_timeout: Duration, interval: Duration, share: f64) -> Self {
-        let length = query_timeout.min(interval.max(SHORTEST_INTERVAL).mul_f64(share));
+        let length = query_timeout.min(interval.max(DEFAULT_MIN_INTERVAL).mul_f64(share));
         Self {
             length,
             deadline: Instant::now() + length,

@@ -113,8 +113,7 @@ impl Release {
     }
 }
 
-/// Fails within seconds if the host of `location` does not respond, so that the next source is soon tried. It asks each
-/// host only once.
+/// Fails within seconds if the host of `location` accepts no connection. Checks each host only once.
 fn check_host(location: &str) -> Result<(), PackageError> {
     static FAILURES: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
     let host = url(location.split('/').next().unwrap_or_default());

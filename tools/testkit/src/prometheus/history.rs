@@ -11,7 +11,7 @@ use tokio::process::Command;
 use super::{PrometheusError, PrometheusOptions};
 use crate::binaries::Program;
 
-/// Past samples of one series.
+/// The backfilled samples of one series.
 #[derive(Debug, Clone)]
 pub(super) struct History {
     series: String,
