@@ -14,7 +14,7 @@ EACH = each() { local suite began code=0; for suite; do began=$$SECONDS; \
 
 .PHONY: test-ci
 test-ci: ## The checks and suites that CI runs on every push
-	@($(call packages,curl ip,curl iproute2)) || code=1; $(MAKE) --no-print-directory ci-prerequisites; exit $${code:-0}
+	@($(call packages,curl,curl)) || true; $(MAKE) --no-print-directory ci-prerequisites
 	@$(EACH); each fmt-check deny verify lint test test-extended test-isolation test-shared test-side-by-side test-membership-main test-oldest
 
 .PHONY: test-all
@@ -78,10 +78,10 @@ test-tools: test-programs ## Run the slow tests of the testkit and the simulated
 
 .PHONY: test-isolation
 test-isolation: prerequisites ## Test that the namespaces and cgroups of real nodes leave nothing behind (needs root)
-	@$(call packages,ip,iproute2)
 	@if unshare --mount --net true 2>/dev/null && { test -w /sys/fs/cgroup/cgroup.procs || test -w /sys/fs/cgroup/pids; }; then \
+		$(call packages,ip,iproute2); \
 		$(CARGO) test --locked --workspace --test isolation -- --ignored; \
-	else echo "make test-isolation did NOT run: only root can create namespaces and cgroups, and not in an unprivileged container"; fi
+	else echo "make test-isolation did NOT run: it needs root, and a container must be privileged"; fi
 
 .PHONY: test-shared
 test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
