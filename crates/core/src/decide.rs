@@ -76,7 +76,7 @@ pub fn decide_with(
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(merged.proposal);
     // 2. Remember it for the stabilization windows.
-    let wanted = pipeline.remember(&merged, estimate.lasting).max(estimate.now);
+    let wanted = pipeline.remember(history, &merged, estimate.lasting).max(estimate.now);
     // 3. Bound it.
     let (_, max) = details.scheduled.effective_bounds(policy.bounds);
     if pipeline.base > max {

@@ -221,6 +221,7 @@ impl History {
     /// each metric may have had a data gap (R16).
     pub(crate) fn fill_if_lost(&mut self, present: Replicas, policy: &Policy, now: Timestamp) {
         if std::mem::take(&mut self.refill) {
+            self.uncertain_since = Some(now);
             self.fill_windows(present, policy, now);
             self.suspect_gaps(policy, now);
         }

@@ -7,6 +7,7 @@ mod properties {
     mod generators;
     mod interruption;
     mod load;
+    mod overload;
     mod pods;
     mod reference;
     mod simulator;

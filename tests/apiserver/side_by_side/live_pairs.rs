@@ -322,7 +322,7 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Kubernetes 1.36: make test-side-by-side"]
-async fn r13_scale_up_window_ignores_a_spike_although_a_second_metric_has_no_series() {
+async fn r13_scale_up_window_ignores_a_spike_beside_a_dead_metric_but_not_a_flaky_overload() {
     static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
     static PAIR: Pair = Pair {
         name: "spike",
@@ -331,7 +331,7 @@ async fn r13_scale_up_window_ignores_a_spike_although_a_second_metric_has_no_ser
     };
     let live = LivePairs::start(&PLANE, std::slice::from_ref(&PAIR)).await;
     let env = &live.env;
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     let mut objects = [PAIR.hpa(env), PAIR.autoscaler(env)];
     for object in &mut objects {
         let metrics = object["spec"]["metrics"].as_array_mut().unwrap();
@@ -352,5 +352,36 @@ async fn r13_scale_up_window_ignores_a_spike_although_a_second_metric_has_no_ser
         object["spec"]["behavior"]["scaleUp"]["stabilizationWindowSeconds"] = json!(5);
         env.plane.apply(&object.to_string()).await.unwrap();
         env.wait_wanted("Deployment", &PAIR.deployment(side), 4).await;
+    }
+
+    // Both follow a load that is unreadable once in each window, although a third metric is low.
+    env.exporter.set("low", 100.0);
+    for object in &mut objects {
+        let metrics = object["spec"]["metrics"].as_array_mut().unwrap();
+        let third = metrics[1].to_string().replace("no_series", "low");
+        metrics.push(serde_json::from_str(&third.replace("second", "third")).unwrap());
+        object["spec"]["behavior"]["scaleUp"]["stabilizationWindowSeconds"] = json!(20);
+        env.plane.apply(&object.to_string()).await.unwrap();
+    }
+    operator.wait_evaluations(3).await;
+    let flaky = async {
+        loop {
+            env.exporter.set(&PAIR.series(), 800.0);
+            operator.wait_evaluations(10).await;
+            env.exporter.remove(&PAIR.series());
+            operator.wait_evaluations(2).await;
+        }
+    };
+    let began = Instant::now();
+    let scales = async |side| {
+        env.wait_wanted("Deployment", &PAIR.deployment(side), 8).await;
+        println!(
+            "a window of 20 s and a flaky metric: {side} scaled up after {:.0?}",
+            began.elapsed()
+        );
+    };
+    tokio::select! {
+        () = flaky => {}
+        _ = async { tokio::join!(scales("hpa"), scales("ours")) } => {}
     }
 }

@@ -20,6 +20,9 @@ use crate::side_by_side::record::Evaluation;
 use limits::Event;
 use proposal::Proposed;
 
+/// The time below which a failure is brief.
+const BRIEF: SignedDuration = SignedDuration::from_mins(2);
+
 /// The modeled controller of one case.
 #[derive(Debug, Clone)]
 pub(crate) struct Model<'a> {
@@ -95,8 +98,11 @@ impl<'a> Model<'a> {
         if spec != base && !self.has(Difference::CorrectedAndDecided) {
             return base;
         }
-        let (proposed, blocking) = self.propose(evaluation, pods);
-        let lasts = self.lasts(&blocking, evaluation.at);
+        let (proposed, fresh) = self.propose(evaluation, pods);
+        if self.has(Difference::GapsAreRemembered) {
+            self.fill_in(&fresh, evaluation.at);
+        }
+        let lasts = self.lasts(&fresh, evaluation.at);
         match proposed {
             Proposed::Nothing(readable) => {
                 if self.has(Difference::GapsAreRemembered) && readable.is_some() {
@@ -104,7 +110,7 @@ impl<'a> Model<'a> {
                 }
                 if self.has(Difference::GapsAreRemembered) && lasts {
                     self.downs.push((spec, evaluation.at));
-                } else if self.has(Difference::GapsAreRemembered) && blocking.contains(&true) {
+                } else if self.has(Difference::GapsAreRemembered) && fresh.contains(&None) {
                     self.extend_recommendation(readable, evaluation.at);
                 }
                 base
@@ -126,17 +132,29 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Returns whether a metric has blocked scale-down for two minutes.
-    fn lasts(&mut self, blocking: &[bool], now: Timestamp) -> bool {
-        self.blocking.resize(blocking.len(), None);
-        for (since, is_blocking) in self.blocking.iter_mut().zip(blocking) {
-            *since = is_blocking.then(|| since.unwrap_or(now));
+    /// Raises the recommendations of a brief failure in the scale-up window to the metric's first count afterwards.
+    fn fill_in(&mut self, fresh: &[Option<i64>], now: Timestamp) {
+        for (since, count) in self.blocking.iter().zip(fresh) {
+            if let (Some(since), Some(count)) = (*since, *count)
+                && now.duration_since(since) < BRIEF
+            {
+                for (recommended, _) in self.ups.iter_mut().filter(|(_, at)| *at >= since) {
+                    *recommended = count.max(*recommended);
+                }
+            }
         }
-        let brief = SignedDuration::from_mins(2);
+    }
+
+    /// Returns whether a metric has blocked scale-down for two minutes.
+    fn lasts(&mut self, fresh: &[Option<i64>], now: Timestamp) -> bool {
+        self.blocking.resize(fresh.len(), None);
+        for (since, count) in self.blocking.iter_mut().zip(fresh) {
+            *since = count.is_none().then(|| since.unwrap_or(now));
+        }
         self.blocking
             .iter()
             .flatten()
-            .any(|since| now.duration_since(*since) >= brief)
+            .any(|since| now.duration_since(*since) >= BRIEF)
     }
 
     /// Extends the previous recommendation across a brief metric failure. With `Runs`, extends the highest one of its

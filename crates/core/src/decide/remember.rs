@@ -7,7 +7,7 @@ use super::Pipeline;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
-use crate::{Change, ChangeCause, Replicas, Standing};
+use crate::{Change, ChangeCause, History, Replicas, Standing};
 
 /// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
 /// a new pod's wait for its first scrape, and than the replacement of a scrape target.
@@ -66,14 +66,18 @@ impl Pipeline<'_> {
 
     /// Fills the windows after an interruption, using the current count for the missed recommendations (R16).
     fn refill_lost_history(&mut self) {
+        self.history.fill_if_lost(self.current, self.policy, self.now);
         let Some(since) = self.history.uncertain_since else {
             return;
         };
         let windows = self.policy.scale_down.window.max(self.policy.scale_up.window);
         let fallback = self.policy.fallback.as_ref().map(|fallback| fallback.after);
         let longest = windows.max(fallback.unwrap_or_default()).duration();
-        self.history.fill_if_lost(self.current, self.policy, self.now);
-        if self.now.duration_since(since) >= longest {
+        // A failure that began during the interruption may be older than it seems, so it must not count as brief.
+        let mut failures = self.history.not_fresh_since.values();
+        let is_in_doubt =
+            !self.policy.scale_up.window.is_zero() && failures.any(|began| *began <= since && self.is_brief(*began));
+        if self.now.duration_since(since) >= longest && !is_in_doubt {
             self.history.uncertain_since = None;
         }
     }
@@ -83,7 +87,7 @@ impl Pipeline<'_> {
     ///
     /// A brief metric failure only keeps the previous recommendation in the window for longer. Otherwise an occasional
     /// failed query, or a pod that is replaced every few minutes, would restart the window forever.
-    pub(super) fn remember(&mut self, merged: &Merged, estimate: Replicas) -> Replicas {
+    pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Replicas) -> Replicas {
         let Merged {
             proposal,
             may_scale_down,
@@ -106,13 +110,38 @@ impl Pipeline<'_> {
                 shrink.record(proposal, self.now, self.policy.scale_down.window);
             }
         }
+        self.fill_in_missed_readings(stored, wanted);
         // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
         if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
+            let last_failure = self.history.not_fresh_since.values().copied().max();
             self.history
                 .growth
-                .record(wanted, self.now, self.policy.scale_up.window);
+                .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
         }
         wanted
+    }
+
+    /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13). Otherwise
+    /// the lower recommendations of the other metrics would restart that window at each failed scrape.
+    fn fill_in_missed_readings(&mut self, stored: &History, wanted: Replicas) {
+        if stored.not_fresh_since == self.history.not_fresh_since {
+            return;
+        }
+        for step in &self.trail.metrics {
+            if let Some(&since) = stored.not_fresh_since.get(&step.metric)
+                && let Some(proposal) = step.proposal
+                && step.blocks_since().is_none()
+                && self.is_brief(since)
+                && self.history.uncertain_since.is_none_or(|resumed| since > resumed)
+            {
+                self.history.growth.raise_from(since, proposal.replicas.min(wanted));
+            }
+        }
+        let failures = self.history.not_fresh_since.values().copied();
+        let first_brief = failures.filter(|since| self.is_brief(*since)).min();
+        self.history
+            .growth
+            .join_before(first_brief.unwrap_or(self.now), self.policy.scale_up.window);
     }
 
     /// Returns whether all metrics that block scaling down began to block it only a short time ago. Returns false after

@@ -52,6 +52,51 @@ impl Runs {
         self.add(replicas, now, window, SignedDuration::ZERO);
     }
 
+    /// Records a recommendation, and keeps it apart from those before `boundary`, so that it can be raised later.
+    pub(crate) fn record_after(
+        &mut self,
+        boundary: Option<Timestamp>,
+        replicas: Replicas,
+        now: Timestamp,
+        window: Seconds,
+    ) {
+        if self.0.last().is_some_and(|open| Some(open.first) < boundary) {
+            self.0.push(Run {
+                min: replicas,
+                max: replicas,
+                first: now,
+                last: now,
+            });
+        }
+        self.record(replicas, now, window);
+    }
+
+    /// Raises the recommendations from `boundary` on to at least `replicas`.
+    pub(crate) fn raise_from(&mut self, boundary: Timestamp, replicas: Replicas) {
+        for run in self.0.iter_mut().filter(|run| run.first >= boundary) {
+            run.min = run.min.max(replicas);
+            run.max = run.max.max(replicas);
+        }
+    }
+
+    /// Joins the recommendations before `boundary` that are equal or close together, so that the list stays short.
+    pub(crate) fn join_before(&mut self, boundary: Timestamp, window: Seconds) {
+        self.0.dedup_by(|next, run| {
+            let joined = Run {
+                min: run.min.min(next.min),
+                max: run.max.max(next.max),
+                first: run.first,
+                last: run.last.max(next.last),
+            };
+            let is_close = joined.last.duration_since(joined.first) <= window.duration() / 10;
+            let joins = next.first < boundary && (joined.min == joined.max || is_close);
+            if joins {
+                *run = joined;
+            }
+            joins
+        });
+    }
+
     fn add(&mut self, replicas: Replicas, now: Timestamp, window: Seconds, shared: SignedDuration) {
         if window.is_zero() {
             self.0.clear();

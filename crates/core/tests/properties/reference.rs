@@ -87,7 +87,18 @@ impl Reference {
     fn note_recommendations(&mut self, policy: &Policy, seen: &Observation, now: Timestamp) {
         let mut alone = self.history.clone();
         (alone.shrink, alone.growth) = (Runs::default(), Runs::default());
-        let alone = decide(policy, seen, &alone, now).history;
+        let decision = decide(policy, seen, &alone, now);
+        // The first reading after a failure of less than two minutes stands in for the missed ones (R13).
+        for step in decision.metrics().filter(|step| step.blocks_since().is_none()) {
+            if let (Some(since), Some(proposal)) = (alone.not_fresh_since.get(&step.metric), step.proposal)
+                && now.duration_since(*since).as_mins() < 2
+            {
+                for (_, count) in self.growth.iter_mut().filter(|(at, _)| at >= since) {
+                    *count = proposal.replicas.max(*count);
+                }
+            }
+        }
+        let alone = decision.history;
         self.shrink
             .extend(alone.shrink.as_slice().iter().map(|run| (now, run.max)));
         self.growth

@@ -261,6 +261,26 @@ fn r8_scale_up_waits_if_pods_that_are_starting_would_cover_the_load() {
 }
 
 #[test]
+fn r13_only_a_brief_failure_of_the_metric_that_calls_for_more_does_not_delay_the_scale_up() {
+    let mut policy = policy();
+    policy.scale_up.window = Seconds::new(60);
+    policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
+    let seen = |load: Reading| {
+        let mut seen = observe(5, load);
+        seen.readings.push(MetricReading::one("other", fresh("10")));
+        seen
+    };
+    for (seconds, desired) in [(15, 9), (105, 9), (120, 5)] {
+        let mut history = settled(5);
+        for second in (0..seconds).step_by(15) {
+            history = decide(&policy, &seen(failed()), &history, at(second)).history;
+        }
+        let readable = decide(&policy, &seen(fresh("900")), &history, at(seconds));
+        assert_eq!(readable.desired.get(), desired, "after {seconds} s");
+    }
+}
+
+#[test]
 fn r13_failure_leaves_the_scale_up_window_empty_only_if_no_metric_is_usable() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
