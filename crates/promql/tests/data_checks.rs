@@ -468,7 +468,7 @@ async fn r2_probes_quote_metric_and_label_names_that_contain_dots() {
     for (query, context) in [(by_pod, per_pod), (total, context("web", 1))] {
         let checked = source.check(query, &context).await;
         assert!(
-            outcome(&checked) == "Fresh" && is_about(&checked, 100.0),
+            outcome(&checked) == "Fresh LateSamples" && is_about(&checked, 100.0),
             "{query}: {checked:?}"
         );
     }
