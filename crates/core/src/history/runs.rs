@@ -24,6 +24,26 @@ pub struct Run {
     pub last: Timestamp,
 }
 
+impl Run {
+    const fn single(replicas: Replicas, at: Timestamp) -> Self {
+        Self {
+            min: replicas,
+            max: replicas,
+            first: at,
+            last: at,
+        }
+    }
+
+    fn joined(self, next: Self) -> Self {
+        Self {
+            min: self.min.min(next.min),
+            max: self.max.max(next.max),
+            first: self.first,
+            last: self.last.max(next.last),
+        }
+    }
+}
+
 /// The recommendations of one stabilization window, as a list of [`Run`] entries, oldest first. The last entry is
 /// *open*: it can still be extended, and its end is not stored.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -61,12 +81,7 @@ impl Runs {
         window: Seconds,
     ) {
         if self.0.last().is_some_and(|open| Some(open.first) < boundary) {
-            self.0.push(Run {
-                min: replicas,
-                max: replicas,
-                first: now,
-                last: now,
-            });
+            self.0.push(Run::single(replicas, now));
         }
         self.record(replicas, now, window);
     }
@@ -82,12 +97,7 @@ impl Runs {
     /// Joins the recommendations before `boundary` that are equal or close together, so that the list stays short.
     pub(crate) fn join_before(&mut self, boundary: Timestamp, window: Seconds) {
         self.0.dedup_by(|next, run| {
-            let joined = Run {
-                min: run.min.min(next.min),
-                max: run.max.max(next.max),
-                first: run.first,
-                last: run.last.max(next.last),
-            };
+            let joined = run.joined(*next);
             let is_close = joined.last.duration_since(joined.first) <= window.duration() / 10;
             let joins = next.first < boundary && (joined.min == joined.max || is_close);
             if joins {
@@ -114,16 +124,9 @@ impl Runs {
             }),
             // A `Run` that began at this same instant was added by `hold`, and must stay separate.
             (None, Some(open)) if open.first != now && now.duration_since(open.first) <= shared => {
-                open.min = open.min.min(replicas);
-                open.max = open.max.max(replicas);
-                open.last = open.last.max(now);
+                *open = open.joined(Run::single(replicas, now));
             }
-            (None, _) => self.0.push(Run {
-                min: replicas,
-                max: replicas,
-                first: now,
-                last: now,
-            }),
+            (None, _) => self.0.push(Run::single(replicas, now)),
         }
         self.merge_oldest();
     }
@@ -187,9 +190,7 @@ impl Runs {
         while self.0.len() > CAPACITY {
             let oldest = self.0.remove(0);
             if let Some(next) = self.0.first_mut() {
-                next.min = next.min.min(oldest.min);
-                next.max = next.max.max(oldest.max);
-                next.first = oldest.first;
+                *next = oldest.joined(*next);
             }
         }
     }
