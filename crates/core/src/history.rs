@@ -37,6 +37,7 @@ use crate::{Direction, Policy, Replicas, Seconds};
 
 /// The history of one autoscaler. It is valid for one target, identified by its UID.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
 pub struct History {
     /// The replica count at the last evaluation. A different count now means an external change (R14, R15).
     pub last_replicas: Option<Replicas>,
@@ -69,6 +70,9 @@ pub struct History {
     /// Whether the next decision must fill the stabilization windows with substitutes for missed recommendations. It is
     /// not stored.
     pub(crate) refill: bool,
+    /// For each metric that has made a proposal under this leader, the time since which it has made none. It is not
+    /// stored, and only the scale-up window uses it (R13).
+    pub(crate) no_proposal_since: BTreeMap<String, Option<Timestamp>>,
 }
 
 /// A gap in the data of one metric.
@@ -194,6 +198,12 @@ impl History {
         .max()
     }
 
+    /// Returns the times since which metrics have not been Fresh, or have made no proposal.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = Timestamp> {
+        let no_proposal = self.no_proposal_since.values().flatten();
+        self.not_fresh_since.values().chain(no_proposal).copied()
+    }
+
     /// Records a replica change that has been made.
     pub fn record_change(&mut self, change: Change, policy: &Policy) {
         self.last_replicas = Some(change.to);
@@ -221,6 +231,7 @@ impl History {
     /// each metric may have had a data gap (R16).
     pub(crate) fn fill_if_lost(&mut self, present: Replicas, policy: &Policy, now: Timestamp) {
         if std::mem::take(&mut self.refill) {
+            // A failure that this evaluation finds may have begun during the interruption.
             self.uncertain_since = Some(now);
             self.fill_windows(present, policy, now);
             self.suspect_gaps(policy, now);

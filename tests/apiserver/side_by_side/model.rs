@@ -37,7 +37,7 @@ pub(crate) struct Model<'a> {
     known: Option<i64>,
     /// The time of the last scale-down or external replica change.
     removed: Option<Timestamp>,
-    /// For each metric, the time since which it has blocked a scale-down.
+    /// For each metric, the times since which it has had no count, and has blocked a scale-down.
     blocking: Vec<Option<Timestamp>>,
 }
 
@@ -98,11 +98,16 @@ impl<'a> Model<'a> {
         if spec != base && !self.has(Difference::CorrectedAndDecided) {
             return base;
         }
-        let (proposed, fresh) = self.propose(evaluation, pods);
+        let (proposed, failing) = self.propose(evaluation, pods);
+        let failing = failing.as_flattened();
         if self.has(Difference::GapsAreRemembered) {
-            self.fill_in(&fresh, evaluation.at);
+            let count = match proposed {
+                Proposed::Count { count, .. } => count,
+                Proposed::Nothing(_) => spec,
+            };
+            self.fill_in(failing, count, evaluation.at);
         }
-        let lasts = self.lasts(&fresh, evaluation.at);
+        let lasts = self.lasts(failing, evaluation.at);
         match proposed {
             Proposed::Nothing(readable) => {
                 if self.has(Difference::GapsAreRemembered) && readable.is_some() {
@@ -110,7 +115,7 @@ impl<'a> Model<'a> {
                 }
                 if self.has(Difference::GapsAreRemembered) && lasts {
                     self.downs.push((spec, evaluation.at));
-                } else if self.has(Difference::GapsAreRemembered) && fresh.contains(&None) {
+                } else if self.has(Difference::GapsAreRemembered) && failing.contains(&true) {
                     self.extend_recommendation(readable, evaluation.at);
                 }
                 base
@@ -132,10 +137,10 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Raises the recommendations of a brief failure in the scale-up window to the metric's first count afterwards.
-    fn fill_in(&mut self, fresh: &[Option<i64>], now: Timestamp) {
-        for (since, count) in self.blocking.iter().zip(fresh) {
-            if let (Some(since), Some(count)) = (*since, *count)
+    /// Raises the recommendations of a brief failure in the scale-up window to the first `count` afterwards.
+    fn fill_in(&mut self, failing: &[bool], count: i64, now: Timestamp) {
+        for (since, fails) in self.blocking.iter().zip(failing) {
+            if let (Some(since), false) = (*since, *fails)
                 && now.duration_since(since) < BRIEF
             {
                 for (recommended, _) in self.ups.iter_mut().filter(|(_, at)| *at >= since) {
@@ -146,10 +151,10 @@ impl<'a> Model<'a> {
     }
 
     /// Returns whether a metric has blocked scale-down for two minutes.
-    fn lasts(&mut self, fresh: &[Option<i64>], now: Timestamp) -> bool {
-        self.blocking.resize(fresh.len(), None);
-        for (since, count) in self.blocking.iter_mut().zip(fresh) {
-            *since = count.is_none().then(|| since.unwrap_or(now));
+    fn lasts(&mut self, failing: &[bool], now: Timestamp) -> bool {
+        self.blocking.resize(failing.len(), None);
+        for (since, fails) in self.blocking.iter_mut().zip(failing) {
+            *since = fails.then(|| since.unwrap_or(now));
         }
         self.blocking
             .iter()

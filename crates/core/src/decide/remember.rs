@@ -74,9 +74,11 @@ impl Pipeline<'_> {
         let fallback = self.policy.fallback.as_ref().map(|fallback| fallback.after);
         let longest = windows.max(fallback.unwrap_or_default()).duration();
         // A failure that began during the interruption may be older than it seems, so it must not count as brief.
-        let mut failures = self.history.not_fresh_since.values();
-        let is_in_doubt =
-            !self.policy.scale_up.window.is_zero() && failures.any(|began| *began <= since && self.is_brief(*began));
+        let is_in_doubt = !self.policy.scale_up.window.is_zero()
+            && self
+                .history
+                .failures()
+                .any(|began| began <= since && self.is_brief(began));
         if self.now.duration_since(since) >= longest && !is_in_doubt {
             self.history.uncertain_since = None;
         }
@@ -113,7 +115,7 @@ impl Pipeline<'_> {
         self.fill_in_missed_readings(stored, wanted);
         // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
         if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
-            let last_failure = self.history.not_fresh_since.values().copied().max();
+            let last_failure = self.history.failures().max();
             self.history
                 .growth
                 .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
@@ -121,24 +123,38 @@ impl Pipeline<'_> {
         wanted
     }
 
-    /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13). Otherwise
-    /// the lower recommendations of the other metrics would restart that window at each failed scrape.
+    /// Lets the first recommendation after a brief failure stand in for those during it in the scale-up window (R13).
+    /// Otherwise the lower recommendations of the other metrics would restart that window at each failed scrape.
     fn fill_in_missed_readings(&mut self, stored: &History, wanted: Replicas) {
-        if stored.not_fresh_since == self.history.not_fresh_since {
+        self.history.no_proposal_since.clear();
+        if self.policy.scale_up.window.is_zero() {
             return;
         }
+        let mut ended = Vec::new();
         for step in &self.trail.metrics {
-            if let Some(&since) = stored.not_fresh_since.get(&step.metric)
-                && let Some(proposal) = step.proposal
-                && step.blocks_since().is_none()
-                && self.is_brief(since)
-                && self.history.uncertain_since.is_none_or(|resumed| since > resumed)
-            {
-                self.history.growth.raise_from(since, proposal.replicas.min(wanted));
+            let name = &step.metric;
+            let before = stored.no_proposal_since.get(name).copied();
+            if step.proposal.is_some() {
+                self.history.no_proposal_since.insert(name.clone(), None);
+                ended.extend(before.flatten());
+                if step.blocks_since().is_none() {
+                    ended.extend(stored.not_fresh_since.get(name).copied());
+                }
+            } else if let Some(since) = before {
+                self.history
+                    .no_proposal_since
+                    .insert(name.clone(), since.or(Some(self.now)));
             }
         }
-        let failures = self.history.not_fresh_since.values().copied();
-        let first_brief = failures.filter(|since| self.is_brief(*since)).min();
+        if stored.failures().eq(self.history.failures()) {
+            return;
+        }
+        for since in ended {
+            if self.is_brief(since) && self.history.uncertain_since.is_none_or(|resumed| since > resumed) {
+                self.history.growth.raise_from(since, wanted);
+            }
+        }
+        let first_brief = self.history.failures().filter(|since| self.is_brief(*since)).min();
         self.history
             .growth
             .join_before(first_brief.unwrap_or(self.now), self.policy.scale_up.window);

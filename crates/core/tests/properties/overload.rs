@@ -3,9 +3,11 @@
 //! Two operators start from the same history. The first metric then calls for more replicas. One operator can always read
 //! it, and the other only at times. The other metrics are low, at their target value, flaky or dead, alike for both.
 
+use autoscaler_core::probe::without_ended;
 use autoscaler_core::reading::PartialCause;
 use autoscaler_core::{
-    Bounds, Failure, FailureClass, Policy, Quantity, Reading, Replicas, Rollout, Seconds, SelectPolicy, WhenMissing,
+    Bounds, Cause, Failure, FailureClass, Finding, Policy, Quantity, Reading, Replicas, Rollout, Seconds, SelectPolicy,
+    WhenMissing,
 };
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -72,6 +74,15 @@ fn any_failure() -> impl Strategy<Value = Reading> {
     ])
 }
 
+/// The rule that makes the first metric wait although it can be read.
+#[derive(Debug, Clone, Copy)]
+enum Wait {
+    /// The load may be counted twice (R2a).
+    Doubled,
+    /// A latency awaits samples from after the last scale-up (R40).
+    Evidence,
+}
+
 /// An overload that begins at evaluation 0.
 #[derive(Debug, Clone)]
 struct Overload {
@@ -84,6 +95,10 @@ struct Overload {
     others: [i64; METRICS - 1],
     failures: [Times; METRICS],
     failure: Reading,
+    /// Whether the first metric is Partial at best, as while one of its scrape targets stays down.
+    is_partial: bool,
+    waits: Times,
+    wait: Wait,
     rollouts: Times,
     handovers: Times,
 }
@@ -98,13 +113,23 @@ prop_compose! {
         others in prop::array::uniform(select(&[200_i64, 1_000][..])),
         failures in [single_or_periodic().boxed(), any_times().boxed(), any_times().boxed()],
         (failure, rollouts, handovers) in (any_failure(), any_times(), any_times()),
+        is_partial in prop::bool::weighted(0.2),
+        (first, length) in (0..10_i64, prop_oneof![3 => Just(0), 1 => 1..24_i64]),
+        wait in select(&[Wait::Doubled, Wait::Evidence][..]),
     ) -> Overload {
         policy.bounds = Bounds::new(Replicas::new(1), Replicas::new(10_000)).expect("min is not above max");
         policy.scale_up.window = Seconds::new(window);
         policy.scale_up.select = SelectPolicy::Max;
-        // With `Ignore`, an empty result is a reading, which says that the metric calls for nothing (R4).
-        policy.metrics[0].when_missing = WhenMissing::Hold;
-        Overload { policy, replicas, before, during, others, failures, failure, rollouts, handovers }
+        // An ignored metric allows a scale-down (R4), after which the two operators could not be compared.
+        if policy.metrics[0].when_missing == WhenMissing::Ignore {
+            policy.scale_down.select = SelectPolicy::Disabled;
+        }
+        // Otherwise the failed readings would be as good as the others, and would not call for more replicas.
+        let is_partial = is_partial && failure.value().is_none();
+        let waits = Times::once(first, length);
+        Overload {
+            policy, replicas, before, during, others, failures, failure, is_partial, waits, wait, rollouts, handovers,
+        }
     }
 }
 
@@ -125,6 +150,28 @@ impl Overload {
             });
             let loads = [*load, self.others[0], self.others[1]];
             let mut inputs = Inputs::plain(readings, Pods::alike()).at_targets(&self.policy, replicas, loads);
+            let first = &mut inputs.readings[0];
+            if self.is_partial
+                && let Some(value) = first.value()
+            {
+                let cause = PartialCause::TargetsDown { down: 1 };
+                *first = Reading::Partial { value, cause };
+            }
+            simulator.details.findings.clear();
+            match self.wait {
+                _ if !self.waits.contains(number) => {}
+                Wait::Doubled => *first = without_ended(first.clone(), Quantity::ZERO, None),
+                Wait::Evidence => {
+                    let cause = Cause::OutdatedLatency {
+                        recent: None,
+                        may_step: false,
+                    };
+                    simulator
+                        .details
+                        .findings
+                        .push(Finding::new(&self.policy.metrics[0].name, cause));
+                }
+            }
             inputs.rollout = self.rollouts.contains(number).then_some(Rollout::GenerationLags);
             let tick = Tick {
                 inputs,
@@ -158,6 +205,8 @@ impl Overload {
                 due = due.max(evaluations(rule.period));
             }
         }
+        // The start of a failure is stored only if a Fresh metric then begins to block a scale-down.
+        let is_stored = !self.is_partial && self.policy.metrics[0].when_missing != WhenMissing::Ignore;
         let mut failed_in_a_row = 0;
         for number in 0..HORIZON {
             if self.failures[0].contains(number) {
@@ -165,8 +214,12 @@ impl Overload {
                 failed_in_a_row += 1;
                 continue;
             }
-            if failed_in_a_row >= LASTING {
+            let has_new_leader = (number - failed_in_a_row - 1..number).any(|it| self.handovers.contains(it));
+            if failed_in_a_row >= LASTING || failed_in_a_row > 0 && has_new_leader && !is_stored {
                 due = due.max(number + window + tenth);
+            }
+            if self.waits.contains(number) {
+                due = due.max(number + 1 + window + tenth);
             }
             failed_in_a_row = 0;
             if number >= due {
@@ -188,6 +241,7 @@ proptest! {
     fn r13_failures_delay_a_scale_up_only_by_the_evaluations_without_a_reading(flaky in any_overload()) {
         let mut perfect = flaky.clone();
         perfect.failures[0].length = 0;
+        perfect.waits.length = 0;
         let perfect = perfect.first_scale_up(HORIZON).expect("perfect data causes a scale-up");
         if let Some(due) = flaky.due(perfect) {
             prop_assert!(flaky.first_scale_up(due).is_some(), "due at {due}, with perfect data at {perfect}");

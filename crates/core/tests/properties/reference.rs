@@ -1,6 +1,8 @@
 //! A reference operator that is never interrupted. It keeps every single recommendation, and computes the largest
 //! change that a decision may make.
 
+use std::collections::BTreeMap;
+
 use autoscaler_core::history::Runs;
 use autoscaler_core::{Change, Decision, Direction, History, Observation, Policy, Replicas, Seconds, decide};
 use jiff::Timestamp;
@@ -13,6 +15,8 @@ pub(super) struct Reference {
     shrink: Vec<(Timestamp, Replicas)>,
     /// Every recommendation for the scale-up window, with its time.
     growth: Vec<(Timestamp, Replicas)>,
+    /// For each metric that has made a proposal, the time since which it has made none.
+    no_proposal_since: BTreeMap<String, Option<Timestamp>>,
 }
 
 /// The reference operator's result for one evaluation.
@@ -88,14 +92,27 @@ impl Reference {
         let mut alone = self.history.clone();
         (alone.shrink, alone.growth) = (Runs::default(), Runs::default());
         let decision = decide(policy, seen, &alone, now);
-        // The first reading after a failure of less than two minutes stands in for the missed ones (R13).
-        for step in decision.metrics().filter(|step| step.blocks_since().is_none()) {
-            if let (Some(since), Some(proposal)) = (alone.not_fresh_since.get(&step.metric), step.proposal)
-                && now.duration_since(*since).as_mins() < 2
-            {
-                for (_, count) in self.growth.iter_mut().filter(|(at, _)| at >= since) {
-                    *count = proposal.replicas.max(*count);
+        // The first recommendation after a failure of less than two minutes stands in for those during it (R13).
+        let mut ended = Vec::new();
+        for step in decision.metrics() {
+            if step.proposal.is_none() {
+                if let Some(since) = self.no_proposal_since.get_mut(&step.metric) {
+                    since.get_or_insert(now);
                 }
+                continue;
+            }
+            ended.extend(self.no_proposal_since.insert(step.metric.clone(), None).flatten());
+            if step.blocks_since().is_none() {
+                ended.extend(alone.not_fresh_since.get(&step.metric).copied());
+            }
+        }
+        let since = ended
+            .into_iter()
+            .filter(|since| now.duration_since(*since).as_mins() < 2)
+            .min();
+        if let (Some(since), Some(newest)) = (since, decision.history.growth.as_slice().last()) {
+            for (_, count) in self.growth.iter_mut().filter(|(at, _)| *at >= since) {
+                *count = newest.min.max(*count);
             }
         }
         let alone = decision.history;

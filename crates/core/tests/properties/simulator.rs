@@ -7,7 +7,7 @@
 
 use autoscaler_core::history::{Gap, Stored};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Change, ChangeCause, Continuity, Decision, History, Policy, Replicas, decide};
+use autoscaler_core::{Change, ChangeCause, Continuity, Decision, Details, History, Policy, Replicas, decide_with};
 use jiff::{SignedDuration, Timestamp};
 
 use super::generators::{Inputs, at};
@@ -91,6 +91,8 @@ impl Status {
 #[derive(Debug, Clone)]
 pub(super) struct Simulator {
     policy: Policy,
+    /// Further inputs of the operator. The reference does not get them.
+    pub(super) details: Details,
     now: Timestamp,
     replicas: Replicas,
     accepted: Option<Status>,
@@ -148,6 +150,7 @@ impl Simulator {
     pub(super) fn new(policy: Policy, replicas: u32) -> Self {
         Self {
             policy,
+            details: Details::default(),
             now: at(0),
             replicas: Replicas::new(replicas),
             accepted: None,
@@ -190,7 +193,7 @@ impl Simulator {
         if crash == Some(Crash::BeforeEvaluation) {
             return None;
         }
-        let decision = decide(&self.policy, &seen, &history, self.now);
+        let decision = decide_with(&self.policy, &seen, &self.details, &history, self.now);
         if falls_back(&expected.decision) && !falls_back(&decision) {
             self.missed = self.missed.max(Missed::Fallback);
         }

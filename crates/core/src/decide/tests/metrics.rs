@@ -281,21 +281,19 @@ fn r13_only_a_brief_failure_of_the_metric_that_calls_for_more_does_not_delay_the
 }
 
 #[test]
-fn r13_failure_leaves_the_scale_up_window_empty_only_if_no_metric_is_usable() {
+fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
-    let seen = |load: Reading, other: Reading| {
-        let mut seen = observe(5, load);
+    let seen = |load: &str, other: Reading| {
+        let mut seen = observe(5, fresh(load));
         seen.readings.push(MetricReading::one("other", other));
         seen
     };
-    for (load, desired) in [(fresh("200"), 5), (failed(), 9)] {
-        let blocked = decide(&policy, &seen(load, failed()), &settled(5), at(0));
-        assert_eq!(blocked.desired.get(), 5);
-        let readable = decide(&policy, &seen(fresh("900"), fresh("10")), &blocked.history, at(15));
-        assert_eq!(readable.desired.get(), desired);
-    }
+    let blocked = decide(&policy, &seen("200", failed()), &settled(5), at(0));
+    assert_eq!(blocked.desired.get(), 5);
+    let readable = decide(&policy, &seen("900", fresh("10")), &blocked.history, at(15));
+    assert_eq!(readable.desired.get(), 9);
 }
 
 #[test]
