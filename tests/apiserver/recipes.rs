@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use acceptance::docs::{marked, spec_of};
+use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
@@ -85,6 +86,29 @@ async fn r35_last_cap_survives_a_failing_query_and_a_restart_but_causes_no_scale
     assert_eq!(env.status("web").await.replica_cap_until, Some(until));
     env.proxy.clear();
     wait_capped(&env, 9, 4).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r35_pod_that_awaits_its_first_scrape_raises_no_warning_about_the_cap() {
+    let env = TestEnv::new("cap-new-pod").await;
+    let recipe = [r#"spec: {maxReplicasFrom: {query: 'sum(quota{namespace="shop"})'}}"#.to_owned()];
+    let operator = start(&env, &recipe, 4).await;
+    // Prometheus has discovered only one of the four Ready pods.
+    let pods = crate::per_pod::pods(&env, "web", 4).await;
+    env.wait_replicas("Deployment", "web", 4).await;
+    let exporter = Exporter::start();
+    exporter.set("quota", 2.0);
+    let labels = [("namespace", env.namespace.as_str()), ("pod", &pods[0])];
+    env.prometheus
+        .add_target("cap-new-pod", exporter.address(), &labels)
+        .unwrap();
+    let message = env.wait_condition("web", "ReplicaCapAvailable", "True", "CapComputed");
+    assert_mentions(&message.await, &["incomplete"]);
+    env.set_load(900.0).await;
+    wait_capped(&env, 9, 4).await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.events("web", "CapQueryFailed").await, []);
 }
 
 #[tokio::test]
