@@ -3,6 +3,9 @@
 mod owners;
 mod watches;
 
+use std::time::Duration;
+
+use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
@@ -160,6 +163,36 @@ async fn r10_pods_without_a_series_count_as_idle_in_a_scale_up() {
     .await;
     env.wait_summary_mentions("web", &["300 per pod", "counted as idle", "within tolerance"])
         .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_range_scales_up() {
+    // The range holds two samples of one pod, and only one of the other.
+    let mut options = PrometheusOptions::default();
+    for (pod, seconds) in [("web-0", 30), ("web-1", 60)] {
+        let series = format!("cpu_seconds_total{{pod=\"{pod}\"}}");
+        let (length, step) = (Duration::from_mins(30), Duration::from_secs(seconds));
+        options = options.with_history(&series, length, step, |age| 140.0 * age.as_secs_f64());
+    }
+    let env = TestEnv::with_prometheus("pod-range", options).await;
+    env.workload("StatefulSet", "web", 2).await;
+    backdate(&env, &pods(&env, "web", 2).await).await;
+    let _operator = env.operator().await;
+    let apply = async |range| {
+        let query = format!(
+            r#"label_replace(rate(cpu_seconds_total[{range}]), "namespace", "{}", "", "")"#,
+            env.namespace
+        );
+        let spec = TestEnv::spec_of("cpu", &format!("query: '{query}', perPod: {{}}"));
+        env.apply_autoscaler("web", "StatefulSet", "web", &spec).await;
+    };
+    apply("59s").await;
+    env.wait_summary_mentions("web", &["1 of 2 pods", "longer range", "four scrapes"])
+        .await;
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
+    apply("4m").await;
+    env.wait_wanted("StatefulSet", "web", 3).await;
 }
 
 #[tokio::test]

@@ -89,6 +89,8 @@ pub struct PrometheusQuery {
     /// value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range
     /// of the query counts as if its value were exactly averageValue.
     ///
+    /// The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
+    ///
     /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PerPod")]

@@ -254,7 +254,7 @@ fn verdict(proposal: Proposal) -> String {
     }
 }
 
-/// Describes how many pods were measured, such as ", 3 of 5 pods measured (2 without a series)".
+/// Describes how many pods were measured, such as ", 3 of 5 pods measured (2 new or not Ready)".
 /// Returns an empty string if all were measured.
 fn pods(counts: PodCounts, source: Source) -> String {
     let PodCounts {
@@ -271,10 +271,13 @@ fn pods(counts: PodCounts, source: Source) -> String {
         (unready + young, "new or not Ready"),
         (
             missing,
-            if source == Source::Query {
-                "without a series"
-            } else {
-                "without a sample"
+            match source {
+                // A pod has no rate while the range holds only one of its samples. If that is true of all, R41 says so.
+                Source::Query if measured > 0 => {
+                    "without a value; if that recurs with a rate, write a longer range, of at least four scrapes"
+                }
+                Source::Query => "without a series",
+                Source::Resource | Source::Memory | Source::Adapter => "without a sample",
             },
         ),
     ];
