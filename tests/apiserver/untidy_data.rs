@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
 use jiff::Timestamp;
@@ -11,7 +12,7 @@ use kube::api::{Patch, PatchParams};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::test_env::{DEADLINE, LOAD, TestEnv, mentions};
+use crate::test_env::{DEADLINE, LOAD, TestEnv, assert_mentions, mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 const MINUTE: Duration = Duration::from_mins(1);
@@ -55,6 +56,37 @@ async fn r2a_exporter_that_is_replaced_soon_after_a_scale_up_causes_no_further_o
 
     env.exporter.set(LOAD, 30.0);
     env.wait_wanted("Deployment", "web", 6).await;
+}
+
+#[rstest]
+#[case::in_the_correction(2, 15, 10, Some("10 s, which is the operator's --query-timeout"))]
+#[case::in_an_earlier_probe(3, 15, 10, Some("10 s, which is the operator's --query-timeout"))]
+#[case::short_interval(2, 10, 10, Some("8 s, which is 80 % of the interval"))]
+#[case::after_the_remedy(2, 60, 48, None)]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2a_scale_up_on_doubled_data_names_the_limit_that_a_slow_source_reached(
+    #[case] delay: u64,
+    #[case] interval: u32,
+    #[case] query_timeout: u32,
+    #[case] limit: Option<&str>,
+) {
+    let env = with_ended_exporter("slow-check", 20.0).await;
+    env.workload("Deployment", "web", 4).await;
+    replace_exporter(&env, 20.0).await;
+    env.proxy.inject(Fault::Slow(Duration::from_secs(delay)));
+    let flag = format!("--query-timeout={query_timeout}");
+    let _operator = env.operator_with("operator", &[&flag]).await;
+    let mut fields = scaling_on("sum(load)", &json!({"averageValue": 5}));
+    fields["intervalSeconds"] = json!(interval);
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    if let Some(limit) = limit {
+        let decision = env.wait_status("web", "a decision", |status| status.decisions.first().cloned());
+        assert_mentions(&decision.await, &["4 -> 8", "timed out", limit, "intervalSeconds"]);
+    } else {
+        env.wait_summary_mentions("web", &["corrected to 20"]).await;
+        assert_eq!(env.replicas("Deployment", "web").await, 4);
+    }
 }
 
 #[tokio::test]

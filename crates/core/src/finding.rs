@@ -214,6 +214,8 @@ pub enum Cause {
     },
     /// The range of a rate is much longer than its scrape interval requires. This is only advice (R42).
     LongRange(RangeAdvice),
+    /// The result may count some load twice, and the query that corrects it failed (R2a).
+    CorrectionFailed(Failure),
 }
 
 /// The range of a query, and the one that suits its scrape interval.
@@ -305,6 +307,7 @@ impl Cause {
             // These causes make no reading Partial.
             | Self::UnequalDelays { .. }
             | Self::CountedTwice { .. }
+            | Self::CorrectionFailed(_)
             | Self::Infinite
             | Self::CannotWake { .. }
             | Self::OutdatedLatency { .. }

@@ -18,7 +18,7 @@ impl Pipeline<'_> {
         let replicas = |load| self.propose(metric, target, load).replicas;
         let is_ineffective = |finding: &Finding| {
             let Some(before) = finding.cause.uncorrected() else {
-                return false;
+                return matches!(finding.cause, Cause::CorrectionFailed(_)) && proposed <= self.current;
             };
             // The numbers in a queue's findings are those of one query, and not slots.
             if let Some(queue) = self.queue_of(metric) {

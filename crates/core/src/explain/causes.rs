@@ -29,7 +29,7 @@ pub fn cause(cause: &Cause) -> String {
     match cause {
         Cause::ProbeFailed(failure) => hold(
             &format!("a probe of its series failed: {}", why_failed(failure)),
-            "when a probe succeeds; after a timeout, try cheaper selectors or a longer interval",
+            "when a probe succeeds",
         ),
         Cause::StaleSamples { selector } | Cause::SamplesStopped { selector } => hold(
             &format!("{} has no recent sample", short(selector)),
@@ -122,6 +122,10 @@ pub fn cause(cause: &Cause) -> String {
         } => format!(
             "the query returned {result}, corrected to {corrected}, because series of {} have just ended or begun",
             short(selector)
+        ),
+        Cause::CorrectionFailed(failure) => format!(
+            "the check for load that is counted twice failed: {}",
+            why_failed(failure)
         ),
         Cause::DefaultResult => "the query finds no series, so it returns its constant default value".to_owned(),
         Cause::SourceUnproven { look_back } => hold(

@@ -4,7 +4,7 @@
 //! for days, so each result is checked when it appears, and again only if it matters.
 
 use autoscaler_core::queue::{self, QueuePart};
-use autoscaler_core::{Cause, Failure, Finding, Quantity, Reading};
+use autoscaler_core::{Cause, Finding, Quantity, Reading};
 use autoscaler_promql::QueryPlan;
 use futures::future::join_all;
 
@@ -20,7 +20,7 @@ use crate::context::Context;
 pub(crate) struct RateCheck {
     metric: String,
     result: CheckedResult,
-    found: Result<Option<Cause>, Failure>,
+    found: Option<Cause>,
 }
 
 /// Returns the queries to check. Keeps in `checked` only the results that need no new check.
@@ -86,7 +86,7 @@ pub(crate) async fn check(
     due: Vec<(&QueryMetric, CheckedResult)>,
 ) -> Vec<RateCheck> {
     let Decided { decision, seen, .. } = decided;
-    let deadline = QueryDeadline::begin(context, seen.spec.interval).deadline;
+    let timeout = QueryDeadline::begin(context, seen.spec.interval);
     let mut checks = Vec::new();
     for (metric, result) in due {
         let Ok(prometheus) = seen.sources.client(&metric.source) else {
@@ -94,10 +94,15 @@ pub(crate) async fn check(
         };
         let settings = probe_context(seen, metric, &decision.history);
         checks.push(async move {
+            let found = prometheus.check_rates(&metric.query, &settings, timeout.deadline).await;
+            let mut found = found.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)));
+            if let Some(cause) = &mut found {
+                timeout.explain_probe(cause);
+            }
             RateCheck {
                 metric: metric.name.clone(),
                 result,
-                found: prometheus.check_rates(&metric.query, &settings, deadline).await,
+                found,
             }
         });
     }
@@ -111,19 +116,19 @@ pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Au
         let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
         let is_empty = result.kind == ResultKind::Empty;
         match found {
-            Err(failure) if is_empty && !is_cap => findings.push(Finding::new(metric, Cause::ProbeFailed(failure))),
+            Some(cause @ Cause::ProbeFailed(_)) if is_empty && !is_cap => findings.push(Finding::new(metric, cause)),
             // The next evaluation tries again.
-            Err(_) => {}
-            Ok(None) => autoscaler.checked_results.push(result),
+            Some(Cause::ProbeFailed(_)) => {}
+            None => autoscaler.checked_results.push(result),
             // A cap that can never see the load would block every scale-up.
-            Ok(Some(cause @ Cause::ShortRange { .. })) if is_cap => {
+            Some(cause @ Cause::ShortRange { .. }) if is_cap => {
                 seen.cap_reading = Some(Reading::Missing { source_proven: false });
                 findings.push(Finding::new(metric, cause));
             }
-            Ok(Some(_)) if is_cap => {}
+            Some(_) if is_cap => {}
             // Request the full probe, which holds or corrects a number.
-            Ok(Some(_)) if !is_empty => autoscaler.memory.history.has_late_samples = true,
-            Ok(Some(cause)) => {
+            Some(_) if !is_empty => autoscaler.memory.history.has_late_samples = true,
+            Some(cause) => {
                 // Earlier findings only guess why the result is empty.
                 let is_guess = |finding: &Finding| matches!(finding.cause, Cause::SeriesEnded | Cause::NoReadyPod);
                 // The first decision has attributed the findings about a queue's queries to the queue.

@@ -57,9 +57,7 @@ async fn probe(
         .probe(&metric.query, result, &context, timeout.deadline)
         .await;
     for cause in &mut checked.causes {
-        if let Cause::ProbeFailed(failure) = cause {
-            *failure = timeout.with_length(failure.clone());
-        }
+        timeout.explain_probe(cause);
     }
     to_reading(seen, metric, checked)
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_core::{Failure, FailureClass, Reading, explain};
+use autoscaler_core::{Cause, Failure, FailureClass, Reading, explain};
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
@@ -15,6 +15,7 @@ const DEFAULT_MIN_INTERVAL: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy)]
 pub(super) struct QueryDeadline {
     length: Duration,
+    query_timeout: Duration,
     /// The time at which pending queries time out.
     pub deadline: Instant,
 }
@@ -34,6 +35,7 @@ impl QueryDeadline {
         let length = query_timeout.min(interval.max(DEFAULT_MIN_INTERVAL).mul_f64(share));
         Self {
             length,
+            query_timeout,
             deadline: Instant::now() + length,
         }
     }
@@ -41,21 +43,41 @@ impl QueryDeadline {
     /// Adds the length of the timeout to the message of a reading that timed out. Returns other readings unchanged.
     pub(super) fn explain(self, reading: Reading) -> Reading {
         match reading {
-            Reading::Failed(failure) => Reading::Failed(self.with_length(failure)),
+            Reading::Failed(failure) if is_deadline(&failure) => {
+                Reading::Failed(failure.because(format!("no response within {}", span(self.length))))
+            }
             other => other,
         }
     }
 
-    /// Adds the length of the timeout to the message of a timeout failure. Skips a failure that has an HTTP status,
-    /// because the source itself timed out. Also skips one that already has a detail message, because another deadline
-    /// ended the wait.
-    pub(super) fn with_length(self, failure: Failure) -> Failure {
-        if failure.class != FailureClass::Timeout || failure.status.is_some() || failure.detail.is_some() {
-            return failure;
+    /// Adds the limit and its remedy to the cause of a probe that timed out. Probes follow one another, so they can
+    /// reach the limit although the query does not.
+    pub(super) fn explain_probe(self, cause: &mut Cause) {
+        if let Cause::ProbeFailed(failure) | Cause::CorrectionFailed(failure) = cause
+            && is_deadline(failure)
+        {
+            let limit = if self.length == self.query_timeout {
+                "the operator's --query-timeout"
+            } else {
+                "80 % of the interval"
+            };
+            // Both limit the time, so raising only one of them gains little.
+            *failure = failure.clone().because(format!(
+                "it timed out after {}, which is {limit}; raise both --query-timeout and intervalSeconds",
+                span(self.length)
+            ));
         }
-        let waited = SignedDuration::try_from(self.length).unwrap_or(SignedDuration::MAX);
-        failure.because(format!("no response within {}", explain::span(waited)))
     }
+}
+
+/// Returns whether this deadline caused a failure. With an HTTP status, the source itself timed out. With a detail
+/// message, another deadline ended the wait.
+fn is_deadline(failure: &Failure) -> bool {
+    failure.class == FailureClass::Timeout && failure.status.is_none() && failure.detail.is_none()
+}
+
+fn span(length: Duration) -> String {
+    explain::span(SignedDuration::try_from(length).unwrap_or(SignedDuration::MAX))
 }
 
 #[cfg(test)]
@@ -89,10 +111,7 @@ mod tests {
         #[case] failure: Failure,
         #[case] has_length: bool,
     ) {
-        let timeout = QueryDeadline {
-            length: Duration::from_millis(2500),
-            deadline: Instant::now(),
-        };
+        let timeout = QueryDeadline::from_share(Duration::from_millis(2500), Duration::from_secs(15), 0.8);
         let failed = Reading::Failed(failure);
         let reading = timeout.explain(failed.clone());
         assert_eq!(explain::reading(&reading).ends_with(" 2.5 s"), has_length);

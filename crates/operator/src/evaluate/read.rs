@@ -78,6 +78,9 @@ async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, De
             Ok(_) | Err(_) => read(context, seen, metric, own, when).await,
         };
         read.metric.reading = timeout.explain(read.metric.reading);
+        for finding in &mut read.findings {
+            timeout.explain_probe(&mut finding.cause);
+        }
         read
     };
     let mut readings = Vec::new();

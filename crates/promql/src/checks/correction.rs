@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::probe::without_ended;
-use autoscaler_core::{Cause, Evidence, Quantity, Reading};
+use autoscaler_core::{Cause, Evidence, Failure, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
@@ -150,9 +150,9 @@ pub(super) async fn for_double_count<S: Store>(
             ago,
             fades_rates: changing.is_some(),
         };
-        number(&store.corrected(&correction).await.ok()?)
+        store.corrected(&correction).await
     };
-    let Some(mut corrected) = evaluate(SignedDuration::ZERO).await else {
+    let Some(mut corrected) = number_or_report(evaluate(SignedDuration::ZERO).await, checked) else {
         return;
     };
     // The corrected query is shifted to the time of the newest sample. Compare it with the result at that time, so that
@@ -176,12 +176,13 @@ pub(super) async fn for_double_count<S: Store>(
             .filter_map(|it| Some(it.rounded_up(it.silence()?)))
             .max();
         let (one, other) = join(evaluate(window), evaluate(window + silence.unwrap_or_default())).await;
-        corrected = one.max(other).map_or(corrected, |earlier| corrected.min(earlier));
+        let earlier = number_or_report(one, checked).max(number_or_report(other, checked));
+        corrected = earlier.map_or(corrected, |earlier| corrected.min(earlier));
     }
     // Series that arrive later than the others look as if they had ended, so the correction may remove too much. The
     // total of five minutes ago includes them, and serves as a lower limit.
     if lacks_series && corrected < result && !context.workload.has_scaled_down {
-        let complete = evaluate(LOOKBACK_DELTA).await;
+        let complete = number_or_report(evaluate(LOOKBACK_DELTA).await, checked);
         corrected = complete.map_or(corrected, |complete| corrected.max(complete.min(result)));
     }
     if differ(corrected, result) {
@@ -268,6 +269,19 @@ fn number(result: &QueryResult) -> Option<Quantity> {
         Reading::Missing { .. } => Some(Quantity::ZERO),
         other => other.value(),
     }
+}
+
+/// Returns the value of a corrected result, or reports its failure unless an earlier probe has failed too.
+fn number_or_report(result: Result<QueryResult, Failure>, checked: &mut Checked) -> Option<Quantity> {
+    let failure = match result {
+        Ok(result) => return number(&result),
+        Err(failure) => failure,
+    };
+    let is_failure = |cause: &Cause| matches!(cause, Cause::ProbeFailed(_) | Cause::CorrectionFailed(_));
+    if !checked.causes.iter().any(is_failure) {
+        checked.causes.push(Cause::CorrectionFailed(failure));
+    }
+    None
 }
 
 /// Returns whether two results differ by more than 1 %. The time between two requests can explain a smaller difference.
