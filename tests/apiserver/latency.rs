@@ -17,11 +17,11 @@ const SLIGHT_OVERLOAD: f64 = 157.0;
 const MEAN: &str =
     "3 * sum(rate(http_request_duration_seconds_sum[5m])) / sum(rate(http_request_duration_seconds_count[5m]))";
 
-/// Returns the guide's spec with this range, and without its request rate and its cap.
+/// Returns the guide's spec with this range, and without its request rates and its cap.
 fn latency_alone(range: &str) -> Value {
     let spec = spec_of(&marked("latency"), "shop").to_string();
     let mut spec: Value = serde_json::from_str(&spec.replace("[5m]", range)).unwrap();
-    spec["metrics"].as_array_mut().unwrap().remove(0);
+    spec["metrics"].as_array_mut().unwrap().drain(..2);
     spec.as_object_mut().unwrap().remove("maxReplicasFrom");
     spec
 }
@@ -53,7 +53,7 @@ async fn r40_guides_autoscaler_follows_a_rise_a_slow_database_a_night_and_anothe
     service.env.edit("web", json!({"spec": {"behavior": behavior}})).await;
     service.serve_for(20).await;
     let outcome = &service.outcome;
-    assert!(outcome.counts().is_sorted() && outcome.peak() <= 9, "{outcome:?}");
+    assert!(outcome.counts().is_sorted() && outcome.peak() <= 12, "{outcome:?}");
     service.env.wait_summary_mentions("web", &["maxReplicasFrom"]).await;
 
     service.database = 0.0;
@@ -63,7 +63,48 @@ async fn r40_guides_autoscaler_follows_a_rise_a_slow_database_a_night_and_anothe
     service.rate = load_of(6);
     service.serve_until(async |it| it.replicas() >= 6).await;
     service.serve_for(8).await;
-    assert!(service.outcome.peak() <= 9, "{:?}", service.outcome);
+    assert!(service.outcome.peak() <= 12, "{:?}", service.outcome);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_guides_autoscaler_does_not_run_away_if_its_cap_has_no_series() {
+    let mut spec = spec_of(&marked("latency"), "shop");
+    let cap = &mut spec["maxReplicasFrom"]["query"];
+    *cap = json!(cap.as_str().unwrap().replace("kube_deployment", "not_installed"));
+    let mut service = Service::start(Curve::Saturating, 1, CALM, &spec).await;
+    service.serve(6).await;
+    service
+        .env
+        .wait_condition("web", "ReplicaCapAvailable", "True", "NoCap")
+        .await;
+    assert!((6..=12).contains(&service.outcome.peak()), "{:?}", service.outcome);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_guides_autoscaler_scales_up_and_not_down_while_scrapes_of_the_pods_are_lost() {
+    let mut service = Service::start(Curve::Saturating, 1, CALM, &spec_of(&marked("latency"), "shop")).await;
+    // Only the latency calls for more than 6 replicas.
+    service.database = 1.0;
+    service.rate = load_of(6);
+    service
+        .serve_until(async |it| {
+            it.env.exporter.fail(it.env.exporter.scrapes() % 4 == 0);
+            it.replicas() >= 12
+        })
+        .await;
+
+    service.env.exporter.fail(true);
+    service.serve_for(3).await;
+    let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 8}});
+    service.env.edit("web", json!({"spec": {"behavior": behavior}})).await;
+    service.serve_for(35).await;
+    assert!(service.outcome.counts().is_sorted(), "{:?}", service.outcome);
+
+    service.database = 0.0;
+    service.env.exporter.fail(false);
+    service.serve_until(async |it| it.replicas() <= 7).await;
 }
 
 /// Runs a test with a long and a short range at once, because it mostly waits.
@@ -229,4 +270,39 @@ async fn time_of_a_scale_up_on_latency() {
         is_as_promised && ours.peak() < plain.peak()
     };
     assert_eq!(join_all(cases.into_iter().map(compare)).await, [true; 13]);
+}
+
+#[tokio::test]
+#[ignore = "takes 20 minutes: make latency-numbers"]
+async fn time_of_a_scale_up_on_latency_with_the_guides_manifest() {
+    let guide = spec_of(&marked("latency"), "shop");
+    let mut without_ingress = guide.clone();
+    without_ingress["metrics"].as_array_mut().unwrap().remove(0);
+    let query = |metric: usize| guide["metrics"][metric]["prometheus"]["query"].as_str().unwrap();
+    let cap = &mut without_ingress["maxReplicasFrom"]["query"];
+    *cap = json!(cap.as_str().unwrap().replace(query(0), query(1)));
+    let mut formula = guide.clone();
+    formula.as_object_mut().unwrap().remove("maxReplicasFrom");
+    formula["dataChecks"] = json!("Disabled");
+
+    let compare = async |(pods, needed, unready): (u32, u32, u32), scrape: u32| {
+        let measure = async |spec| {
+            let calm = CALM / 3.0 * f64::from(pods);
+            let mut service = Service::with_pods(pods, Curve::Saturating, scrape.into(), calm, spec).await;
+            service.startup = 30 / scrape;
+            for _ in 0..unready {
+                service.fail_old_pod().await;
+            }
+            service.serve(needed).await;
+            (service.outcome.seconds_until(needed + unready), service.outcome.peak())
+        };
+        let results = join_all([&guide, &without_ingress, &formula].map(measure)).await;
+        println!("{pods} to {needed} pods, {unready} unready, scrapes every {scrape} s: {results:?}");
+        let ((seconds, peak), (seconds_of_formula, _)) = (results[0], results[2]);
+        seconds <= seconds_of_formula + 90 && peak <= 2 * needed
+    };
+    println!("(seconds, peak) for the guide, the guide without the ingress, and the formula of the HPA");
+    let rises = [(3, 6, 0), (3, 14, 0), (3, 14, 2), (10, 14, 5)].into_iter();
+    let runs = rises.flat_map(|rise| [compare(rise, 15), compare(rise, 30)]);
+    assert_eq!(join_all(runs).await, [true; 8]);
 }

@@ -1,10 +1,11 @@
 //! A service whose latency follows the requests for each pod. It exports a histogram, and decides when its pods start.
 //!
-//! All times of a spec are written for scrapes every 15 s, and shrink with the scrape interval.
+//! All times of a spec are written for scrapes every 15 s, and shrink with a shorter scrape interval.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use kube::ResourceExt;
 use kube::api::{ListParams, Patch, PatchParams};
@@ -15,19 +16,23 @@ use crate::test_env::{DEADLINE, Operator, TestEnv};
 const HISTOGRAM: &str = "http_request_duration_seconds";
 /// The target value plus the tolerance, in seconds.
 const ACCEPTED: f64 = 0.55;
+/// The requests per second at which a pod is saturated.
+const CAPACITY: f64 = 62.5;
 
 /// The way in which the 95th percentile rises with the requests per second of one pod. It is 0.5 s at 50.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Curve {
     Linear,
     Steep,
+    /// Like `Steep`, but a pod counts only the requests that it can serve.
+    Saturating,
 }
 
 impl Curve {
     fn p95(self, rate: f64) -> f64 {
         match self {
             Self::Linear => rate / 100.0,
-            Self::Steep => 0.1 / (1.0 - rate / 62.5).max(0.02),
+            Self::Steep | Self::Saturating => 0.1 / (1.0 - rate / CAPACITY).max(0.02),
         }
     }
 }
@@ -35,6 +40,9 @@ impl Curve {
 pub(super) struct Service {
     operator: Operator,
     pub(super) env: TestEnv,
+    /// Exports the series of the ingress controller and of kube-state-metrics.
+    platform: Exporter,
+    first_pods: usize,
     curve: Curve,
     scrape: Duration,
     query: String,
@@ -89,8 +97,18 @@ impl Outcome {
 impl Service {
     /// Starts 3 pods with scrapes every `seconds`, and creates the autoscaler once the range is full.
     pub(super) async fn start(curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
+        Self::with_pods(3, curve, seconds, rate, spec).await
+    }
+
+    pub(super) async fn with_pods(pods: u32, curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
         let scrape = Duration::from_secs(seconds);
+        let seconds = seconds.min(15);
         let env = TestEnv::with_prometheus("latency", PrometheusOptions::default().with_scrape_interval(scrape)).await;
+        let platform = Exporter::start();
+        let labels = ["namespace", "exported_namespace"].map(|name| (name, env.namespace.as_str()));
+        env.prometheus
+            .add_target("platform", platform.address(), &labels)
+            .unwrap();
         let mut spec = spec.to_string().replace("shop", &env.namespace);
         for minutes in [1, 2, 5] {
             spec = spec.replace(&format!("[{minutes}m]"), &format!("[{}s]", 4 * minutes * seconds));
@@ -101,12 +119,14 @@ impl Service {
         spec["intervalSeconds"] = json!(seconds);
         let latency = spec["metrics"].as_array().unwrap().last().unwrap();
         let query = latency["prometheus"]["query"].as_str().unwrap().to_owned();
-        let manifest = env.workload_manifest("Deployment", "web", 3);
+        let manifest = env.workload_manifest("Deployment", "web", pods);
         let gated = "spec: {schedulingGates: [{name: starting}], containers";
         env.create(&manifest.replace("spec: {containers", gated)).await;
         let mut service = Self {
             operator: env.operator().await,
             env,
+            platform,
+            first_pods: pods as usize,
             curve,
             scrape,
             query,
@@ -122,10 +142,10 @@ impl Service {
             ticked: Instant::now(),
             outcome: Outcome::default(),
         };
-        service.serve_until(async |it| it.created.len() == 3).await;
-        service.serve_for(22).await;
+        service.serve_until(async |it| it.created.len() == it.first_pods).await;
+        service.serve_for(20 * seconds / scrape.as_secs() + 2).await;
         let env = &service.env;
-        env.wait_replicas("Deployment", "web", 3).await;
+        env.wait_replicas("Deployment", "web", pods).await;
         env.create(&env.beta("Deployment", "web", spec)).await;
         service.operator.wait_evaluations(1).await;
         service.reset_outcome();
@@ -147,13 +167,17 @@ impl Service {
         decisions.iter().any(|it| it.contains("Ready, the result is"))
     }
 
-    /// Turns the oldest pod unready.
+    /// Turns the oldest Ready pod unready.
     pub(super) async fn fail_old_pod(&mut self) {
-        let (name, _) = self.created.iter().min_by_key(|(_, created)| **created).unwrap();
+        let (name, _) = self
+            .created
+            .iter()
+            .find(|(_, (position, _))| *position == self.failed as usize)
+            .unwrap();
         let patch = Patch::Strategic(json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}}));
         let pods = self.env.api("Pod");
         pods.patch_status(name, &PatchParams::default(), &patch).await.unwrap();
-        self.failed = 1;
+        self.failed += 1;
     }
 
     /// Raises the load to that of `needed` pods, and serves it until the query's result is acceptable again.
@@ -199,7 +223,7 @@ impl Service {
                 && self.last_start.elapsed() + self.scrape / 10 >= self.spacing * self.scrape;
             if !pod.data["spec"]["schedulingGates"].is_array() {
                 serving += 1;
-            } else if position < 3 || has_started && !self.stuck.contains(&position) {
+            } else if position < self.first_pods || has_started && !self.stuck.contains(&position) {
                 serving += 1;
                 self.last_start = Instant::now();
                 due.push(pod.name_any());
@@ -219,7 +243,12 @@ impl Service {
         if self.p95 > ACCEPTED {
             self.outcome.above_target += elapsed;
         }
-        let rate = self.rate;
+        let mut rate = self.rate;
+        self.platform
+            .set_rate(r#"nginx_ingress_controller_requests{ingress="web"}"#, rate);
+        if matches!(self.curve, Curve::Saturating) {
+            rate = rate.min(CAPACITY * f64::from(pods));
+        }
         self.p95 = self.curve.p95(rate / f64::from(pods.max(1))) + self.database;
         let mean = self.p95 / 20_f64.ln();
         let set = |suffix: &str, rate| self.env.exporter.set_rate(&format!("{HISTOGRAM}_{suffix}"), rate);
@@ -237,7 +266,7 @@ impl Service {
     async fn record_replicas(&mut self) {
         let replicas = self.env.replicas("Deployment", "web").await;
         let series = r#"kube_deployment_spec_replicas{deployment="web"}"#;
-        self.env.exporter.set(series, replicas.into());
+        self.platform.set(series, replicas.into());
         self.outcome.steps.push((replicas, self.outcome.elapsed));
         self.outcome.steps.dedup_by_key(|(count, _)| *count);
     }
