@@ -1,13 +1,47 @@
 //! Limits the scale-up of a latency whose range still has the slow requests from before the last scale-up (R40).
 
 use super::Pipeline;
-use crate::decision::{Basis, Proposal};
+use crate::decision::{Basis, MetricStep, Proposal};
 use crate::{Cause, MetricPolicy, Replicas, Target};
 
 impl Pipeline<'_> {
+    /// Limits the proposal of each latency whose range is outdated.
+    pub(super) fn limit_latencies(&mut self, steps: &mut [MetricStep]) {
+        if self.history.sleep.is_asleep() {
+            return;
+        }
+        let has_tight_cap = self.has_tight_cap(steps);
+        for (metric, step) in self.policy.metrics.iter().zip(steps) {
+            if let (Some(target), Some(proposal)) = (metric.target, step.proposal) {
+                step.proposal = Some(self.limit_latency(metric, target, proposal, has_tight_cap));
+            }
+        }
+    }
+
+    pub(super) fn is_outdated_latency(&self, step: &MetricStep) -> bool {
+        let mut findings = self.trail.findings.iter();
+        findings.any(|it| it.is_about(&step.metric) && matches!(it.cause, Cause::OutdatedLatency { .. }))
+    }
+
+    /// Returns whether the cap is at most twice what the other metrics recommend, plus a tenth for their tolerance.
+    fn has_tight_cap(&self, steps: &[MetricStep]) -> bool {
+        let Some(cap) = self.details.cap else { return false };
+        let others = steps.iter().filter(|step| !self.is_outdated_latency(step));
+        let most = others.filter_map(|step| Some(step.proposal?.replicas.get())).max();
+        most.is_some_and(|most| cap.replicas.get() <= most.saturating_mul(22).div_ceil(10))
+    }
+
     /// Returns the replicas that the evidence supports, plus replacements for failed pods, but at least the current count.
     /// While pods start, limits them to twice the Ready replicas plus those replacements.
-    pub(super) fn limit_latency(&mut self, metric: &MetricPolicy, target: Target, proposal: Proposal) -> Proposal {
+    ///
+    /// A tight cap already limits the overshoot, so the latency then waits neither for evidence nor for pods.
+    fn limit_latency(
+        &mut self,
+        metric: &MetricPolicy,
+        target: Target,
+        proposal: Proposal,
+        has_tight_cap: bool,
+    ) -> Proposal {
         let mut findings = self.trail.findings.iter().enumerate();
         let found = findings.find_map(|(index, finding)| match finding.cause {
             Cause::OutdatedLatency { recent, may_step } if finding.is_about(&metric.name) => {
@@ -23,7 +57,7 @@ impl Pipeline<'_> {
         } else {
             proposal.replicas
         };
-        if wanted <= self.current {
+        if wanted <= self.current || has_tight_cap && recent.is_none() {
             self.trail.findings.remove(index);
             return proposal;
         }
@@ -32,7 +66,11 @@ impl Pipeline<'_> {
             None if may_step => wanted,
             None => self.current,
         };
-        let allowed = self.limit_while_unready(supported);
+        let allowed = if has_tight_cap {
+            supported
+        } else {
+            self.limit_while_unready(supported)
+        };
         let awaits_replicas = supported > self.current && allowed <= self.current;
         Proposal {
             replicas: allowed.max(self.current),

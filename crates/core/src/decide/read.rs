@@ -73,6 +73,7 @@ impl Pipeline<'_> {
         for metric in &self.policy.metrics {
             steps.push(self.read_one(metric));
         }
+        self.limit_latencies(&mut steps);
         let names = |name: &String| self.policy.metrics.iter().any(|metric| metric.name == *name);
         self.history.not_fresh_since.retain(|name, _| names(name));
         self.history.gaps.retain(|name, _| names(name));
@@ -83,10 +84,7 @@ impl Pipeline<'_> {
                 continue;
             };
             // On a tie, the first metric in the spec wins, unless the summary of a later one explains more.
-            let is_latency =
-                |it: &Finding| it.is_about(&step.metric) && matches!(it.cause, Cause::OutdatedLatency { .. });
-            let explains_more =
-                self.queue_of(&self.policy.metrics[index]).is_some() || self.trail.findings.iter().any(is_latency);
+            let explains_more = self.queue_of(&self.policy.metrics[index]).is_some() || self.is_outdated_latency(step);
             if best.is_none_or(|(_, most)| proposal > most || proposal == most && explains_more) {
                 best = Some((index, proposal));
             }
@@ -153,7 +151,7 @@ impl Pipeline<'_> {
             (Some(target), Some(load)) => {
                 let proposal = proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading));
                 self.drop_ineffective_corrections(metric, target, load, proposal.replicas);
-                Some(self.limit_latency(metric, target, proposal))
+                Some(proposal)
             }
             (None, _) | (_, None) => None,
         };

@@ -67,6 +67,38 @@ fn r40_latency_at_most_doubles_the_ready_replicas_while_others_are_unready(
     assert_eq!(decision.merged().unwrap().1.get(), recommended);
 }
 
+/// Three of 4 replicas are Ready, and the latency alone recommends 9.
+#[rstest]
+#[case::tight(Some(8), fresh("400"), None, 8)]
+#[case::tight_within_the_tolerance(Some(9), fresh("430"), None, 9)]
+#[case::loose(Some(10), fresh("400"), None, 4)]
+#[case::missing(None, fresh("400"), None, 4)]
+#[case::evidence_of_relief(Some(8), fresh("400"), Some("50"), 4)]
+#[case::evidence_of_overload(Some(8), fresh("400"), Some("300"), 8)]
+#[case::lost_requests(Some(8), failed(), None, 4)]
+#[case::incomplete_requests(Some(8), fresh("400").warned(), None, 8)]
+#[case::doubled_requests(Some(16), probe::without_ended(fresh("800"), quantity("400"), None), None, 4)]
+fn r40_latency_does_not_wait_under_a_tight_cap(
+    #[case] cap: Option<u32>,
+    #[case] requests: Reading,
+    #[case] recent: Option<&str>,
+    #[case] recommended: u32,
+) {
+    let mut policy = by_value(policy());
+    policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
+    let mut observation = observe(4, fresh("300"));
+    observation.ready = Some(Replicas::new(3));
+    observation.readings.push(MetricReading::one("requests", requests));
+    let mut details = outdated(recent, false);
+    details.cap = cap.map(|cap| cap::Cap::from_stored(Replicas::new(cap), None));
+    for (rollout, minimum) in [(None, None), (Some(Rollout::GenerationLags), None), (None, Some(4))] {
+        observation.rollout = rollout;
+        details.scheduled = scheduled(minimum, None, 0).scheduled;
+        let decision = decide_with(&policy, &observation, &details, &settled(4), at(0));
+        assert_eq!(decision.merged().unwrap().1.get(), recommended);
+    }
+}
+
 #[test]
 fn r40_other_metrics_and_schedules_still_scale_up() {
     let mut policy = by_value(policy());
