@@ -6,7 +6,7 @@
 //!
 //! A pod selects this node with `nodeSelector: {kubernetes.io/hostname: <node>}` and a toleration of
 //! `testkit.metricautoscaler.dev/node`. `pod_command.rs` describes how the pod spec is interpreted. There is no
-//! isolation, and there are no init containers, liveness probes or images.
+//! isolation, and there are no init containers, startup probes or images.
 
 pub mod sets;
 

@@ -26,9 +26,12 @@ mod versioned;
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use autoscaler_testkit::http_server::serve_on;
+use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{sleep, timeout};
 
 use node::Node;
 
@@ -58,10 +61,33 @@ pub async fn run(options: NodeOptions) -> io::Result<End> {
     })?;
     membership::run(&node);
     add_key_later(&node);
+    tokio::spawn(accept_probes(Arc::clone(&node)));
     let mut terminate = signal(SignalKind::terminate())?;
     tokio::select! {
         () = node.stop.notified() => Ok(End::ByItself),
         _ = terminate.recv() => Ok(End::Terminated),
+    }
+}
+
+/// Keeps the MQTT port open while its listener runs, for TCP probes.
+async fn accept_probes(node: Arc<Node>) {
+    const TICK: Duration = Duration::from_millis(200);
+    let listens = || {
+        node.state()
+            .listeners
+            .iter()
+            .any(|row| row.kind == "mqtt" && row.is_running)
+    };
+    loop {
+        // Another broker on this machine may hold the port, which must not fail the tests without such a probe.
+        if listens()
+            && let Ok(listener) = TcpListener::bind((node.options.api_address().ip(), 1883)).await
+        {
+            while listens() {
+                drop(timeout(TICK, listener.accept()).await);
+            }
+        }
+        sleep(TICK).await;
     }
 }
 

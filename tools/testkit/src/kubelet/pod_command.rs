@@ -33,11 +33,12 @@ pub(super) enum PodCommandError {
     Unsupported(String),
 }
 
-/// A pod's HTTP readiness probe.
+/// A pod's HTTP or TCP probe.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct HttpProbe {
+pub(super) struct LocalProbe {
     pub(super) port: u16,
-    pub(super) path: String,
+    /// `None` for a TCP probe.
+    pub(super) path: Option<String>,
     pub(super) delay: Duration,
     /// The initial delay on the container's first start. `delay` applies to restarts.
     pub(super) first_delay: Duration,
@@ -55,7 +56,8 @@ pub(super) struct PodCommand {
     pub(super) program: PathBuf,
     pub(super) arguments: Vec<String>,
     pub(super) environment: BTreeMap<String, String>,
-    pub(super) readiness: Option<HttpProbe>,
+    pub(super) readiness: Option<LocalProbe>,
+    pub(super) liveness: Option<LocalProbe>,
     pub(super) pre_stop: Option<Vec<String>>,
     pub(super) restarts: bool,
     /// The recorded ports, each as (the port that clients use, the port that the process listens on).
@@ -95,16 +97,14 @@ impl PodCommand {
             .as_ref()
             .and_then(|lifecycle| lifecycle.pre_stop.as_ref());
         let pre_stop = hook.and_then(|hook| hook.exec.as_ref()?.command.as_ref());
+        let probe = |probe| local_probe(probe, container, &recorded, is_at_once);
         Ok(Self {
             container: container.name.clone(),
             image: container.image.clone().unwrap_or_default(),
             program: program.into(),
             arguments: arguments.to_vec(),
-            readiness: container
-                .readiness_probe
-                .as_ref()
-                .map(|probe| readiness(probe, container, &recorded, is_at_once))
-                .transpose()?,
+            readiness: container.readiness_probe.as_ref().map(probe).transpose()?,
+            liveness: container.liveness_probe.as_ref().map(probe).transpose()?,
             pre_stop: pre_stop.map(|command| command.iter().map(expand).collect()),
             restarts: spec.restart_policy.as_deref() != Some("Never"),
             recorded,
@@ -179,15 +179,19 @@ fn environment(
     all
 }
 
-fn readiness(
+fn local_probe(
     probe: &Probe,
     container: &Container,
     recorded: &[(u16, u16)],
     is_at_once: bool,
-) -> Result<HttpProbe, PodCommandError> {
-    let unsupported = || PodCommandError::Unsupported("a readiness probe that is not httpGet".to_owned());
-    let http = probe.http_get.as_ref().ok_or_else(unsupported)?;
-    let port = match &http.port {
+) -> Result<LocalProbe, PodCommandError> {
+    let unsupported = || PodCommandError::Unsupported("a probe other than httpGet and tcpSocket".to_owned());
+    let (port, path) = match (&probe.http_get, &probe.tcp_socket) {
+        (Some(http), _) => (&http.port, Some(http.path.clone().unwrap_or_default())),
+        (None, Some(tcp)) => (&tcp.port, None),
+        (None, None) => return Err(unsupported()),
+    };
+    let port = match port {
         IntOrString::Int(port) => Some(*port),
         IntOrString::String(name) => {
             let mut ports = container.ports.iter().flatten();
@@ -206,9 +210,9 @@ fn readiness(
         |value: Option<i32>, default: u32| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(default);
     let seconds = |value, default| Duration::from_secs(number(value, default).into());
     let delay = seconds(probe.initial_delay_seconds, 0);
-    Ok(HttpProbe {
+    Ok(LocalProbe {
         port: inner,
-        path: http.path.clone().unwrap_or_else(|| "/".to_owned()),
+        path,
         delay,
         first_delay: if is_at_once { Duration::ZERO } else { delay },
         period: seconds(probe.period_seconds, 10),
@@ -264,7 +268,7 @@ mod tests {
         let pod_command =
             pod_command(&json!({"name": "db", "command": ["db"], "ports": ports, "readinessProbe": probe}));
         let probe = pod_command.unwrap().readiness.unwrap();
-        assert_eq!((probe.port, probe.path.as_str()), (12_379, "/health"));
+        assert_eq!((probe.port, probe.path.as_deref()), (12_379, Some("/health")));
         assert_eq!(
             (probe.period, probe.failures, probe.successes),
             (Duration::from_secs(10), 3, 1)

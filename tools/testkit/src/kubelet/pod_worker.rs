@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::pod_command::{Place, PodCommand};
-use super::probe::run_probe;
+use super::probe::{run_probe, wait_until_dead};
 use super::status::{Container, Object, Status};
 use super::{Order, Shared};
 use crate::environment::clean_command;
@@ -238,7 +238,7 @@ impl PodWorker {
         Ok(process)
     }
 
-    /// Publishes the pod's readiness until the process exits or the pod is ordered to stop.
+    /// Publishes the pod's readiness until the process exits, fails its liveness probe, or is ordered to stop.
     async fn watch(&mut self, pod_command: &PodCommand, process: &Process, since: Timestamp) -> Stopped {
         self.status.now = Container::Running { since };
         self.status.phase = "Running";
@@ -251,7 +251,8 @@ impl PodWorker {
                 None => std::future::pending().await,
             }
         };
-        tokio::pin!(probing);
+        let dead = wait_until_dead(pod_command.liveness.clone(), is_first, self.address);
+        tokio::pin!(probing, dead);
         let mut orders = self.orders.clone();
         loop {
             tokio::select! {
@@ -264,6 +265,8 @@ impl PodWorker {
                     change_ready(&mut self.status, is_ready);
                     self.statuses.send_replace(Some(self.status.clone()));
                 }
+                // The caller sends SIGKILL.
+                () = &mut dead => return Stopped::Exited(137),
                 () = &mut probing => {}
             }
         }

@@ -41,6 +41,8 @@ pub struct SetOptions<'a> {
     pub ready_after: u32,
     /// VerneMQ only: whether a preStop hook leaves the cluster, a common addition to the chart.
     pub leaves_in_pre_stop: bool,
+    /// VerneMQ only: an object with the `readinessProbe` and `livenessProbe` that replace the defaults.
+    pub probes: Value,
 }
 
 impl<'a> SetOptions<'a> {
@@ -58,6 +60,7 @@ impl<'a> SetOptions<'a> {
             flags: Vec::new(),
             ready_after: 0,
             leaves_in_pre_stop: false,
+            probes: Value::Null,
         }
     }
 
@@ -91,14 +94,17 @@ pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
         "name": "vernemq",
         "image": "none",
         "command": command,
-        "ports": [{"name": "http", "containerPort": 8888}],
+        "ports": [{"name": "metrics", "containerPort": 8888}, {"name": "mqtt", "containerPort": 1883}],
         // The chart's own probe, with a shorter period. It does not reflect cluster membership.
         "readinessProbe": {
-            "httpGet": {"path": "/health/ping", "port": "http"}, "periodSeconds": 1, "failureThreshold": 1,
+            "httpGet": {"path": "/health/ping", "port": "metrics"}, "periodSeconds": 1, "failureThreshold": 1,
             "initialDelaySeconds": options.ready_after,
         },
         "volumeMounts": [{"name": "data", "mountPath": "/vernemq/data"}],
     });
+    for (name, probe) in options.probes.as_object().into_iter().flatten() {
+        container[name] = probe.clone();
+    }
     if options.leaves_in_pre_stop {
         let leave = [
             program.display().to_string().as_str(),
