@@ -113,7 +113,15 @@ spec:
       refusedWhen: status in [400, 401, 403, 404, 405]
   # The step `move`. `hard` assigns each queue to a random broker, while its reconnecting client claims it for another
   # (vmq_reg.erl). With thousands of clients, that keeps them offline for minutes, and loses messages.
-  moveClients: {before: hard, clientsPerSecond: 32, waitSeconds: 30}
+  moveClients:
+    before: hard
+    clientsPerSecond: 32
+    waitSeconds: 30
+    # These fail after `soft` (vmq_health_http.erl). The charts up to 2.0.1 use /health for liveness.
+    failingProbes:
+      paths: [/health, /health/listeners, /health/listeners_full_cluster]
+      ports: [mqtt, mqtts, ws, wss, "1883", "8883"]
+      safePath: /health/ping
   drained:
     expr: "!(leaving.name in members)"
   progress:

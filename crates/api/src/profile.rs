@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
-pub use rebalance::{ListQuery, MoveClients, RebalanceRequests};
+pub use rebalance::{FailingProbes, ListQuery, MoveClients, RebalanceRequests};
 pub use status::{MembershipProfileStatus, accepted};
 pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 

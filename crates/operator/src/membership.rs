@@ -20,6 +20,7 @@ mod driver;
 mod execute;
 mod finalizer;
 mod live_target;
+mod liveness;
 mod member_check;
 mod move_clients;
 mod permissions;

@@ -35,6 +35,8 @@ pub const OPERATION_DONE: &str = "OperationDone";
 pub const OPERATION_ABORTED: &str = "OperationAborted";
 /// The event reason for an operation that did not finish in time after its autoscaler was deleted.
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
+/// The event reason for a liveness probe that fails while a member leaves.
+pub const UNSAFE_LIVENESS_PROBE: &str = "UnsafeLivenessProbe";
 /// The event reason for a scale to zero that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 /// The event reason for a scale-down that may remove busy pods, because the longest wait is over.
@@ -83,6 +85,10 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         OPERATION_ABANDONED,
         "The autoscaler was deleted, and the operation did not end in time. The event is on the target, and says what may need cleaning up.",
+    ),
+    (
+        UNSAFE_LIVENESS_PROBE,
+        "The members' liveness probe fails during a leave, so the operator may have no time to move their clients. Change the probe as the message says.",
     ),
     (
         "the reason of MembershipHealthy",

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::HttpRequest;
-use crate::limits::{MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS};
+use crate::limits::{MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS, MAX_TEMPLATE};
 
 /// The requests that count, list and disconnect a member's clients.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -52,4 +52,28 @@ pub struct MoveClients {
     /// than a client takes to reconnect.
     #[schemars(range(min = 1, max = MAX_MOVE_WAIT_SECONDS))]
     pub wait_seconds: i32,
+    /// The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves
+    /// the step out if the container would restart during it. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "FailingProbes")]
+    pub failing_probes: Option<FailingProbes>,
+}
+
+/// The probes that fail while a member refuses new clients.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct FailingProbes {
+    /// The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 1, max = MAX_TEMPLATE)))]
+    pub paths: Vec<String>,
+    /// The names or numbers of the container ports on which tcpSocket fails, as strings. Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 1, max = 15)))]
+    pub ports: Vec<String>,
+    /// An HTTP path that keeps succeeding, which the warning suggests. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(min = 1, max = MAX_TEMPLATE))]
+    pub safe_path: Option<String>,
 }

@@ -120,6 +120,9 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         permissions::verify(context, parts, &check, &mut report).await;
         rebalance::advance(context, parts, &check, &intent).await;
     }
+    if let Some(probe) = check.unsafe_probe() {
+        probe.report(&mut report, parts.membership.report());
+    }
     let summary = LastCheck {
         at: check.at,
         replicas: check.world.target.replicas,

@@ -46,17 +46,25 @@ pub(super) struct LiveTarget {
     pub cluster: Cluster,
     /// The start and readiness times of the pods, by UID.
     pub times: BTreeMap<String, PodTimes>,
-    /// The labels of each pod.
-    labels: Vec<BTreeMap<String, String>>,
+    /// The pods that the target owns.
+    objects: Vec<v1::Pod>,
+    /// The spec of the pod template.
+    pub template: Option<Box<v1::PodSpec>>,
     /// Whether `podManagementPolicy` is `OrderedReady`, so that a pod is created only when all lower ones are Ready.
     is_ordered: bool,
     /// The names of the `volumeClaimTemplates`.
     templates: Vec<String>,
-    /// Whether the pod template has another volume that may outlive the pod.
-    has_other_persistent_volume: bool,
 }
 
 impl LiveTarget {
+    /// Returns the pod with this ordinal.
+    pub(super) fn object(&self, ordinal: u32) -> Option<&v1::Pod> {
+        let name = format!("{}-{ordinal}", self.cluster.target);
+        self.objects
+            .iter()
+            .find(|pod| pod.metadata.name.as_ref() == Some(&name))
+    }
+
     /// Returns an explanation and advice if `OrderedReady` keeps Kubernetes from creating the pod with this ordinal.
     pub(super) fn blocked_by_ordering(&self, ordinal: u32) -> Option<String> {
         let Cluster { pods, target, .. } = &self.cluster;
@@ -127,8 +135,8 @@ impl Reader<'_> {
             },
             is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
             times: own.iter().filter_map(|pod| Some((pod.uid()?, times(pod)))).collect(),
-            labels: own.iter().map(|pod| pod.labels().clone()).collect(),
-            has_other_persistent_volume: spec.template.spec.iter().any(keeps_data),
+            objects: own,
+            template: spec.template.spec.map(Box::new),
             templates: spec
                 .volume_claim_templates
                 .unwrap_or_default()
@@ -166,7 +174,7 @@ impl Reader<'_> {
     /// `Unknown` if the data may be on another volume.
     pub(super) async fn data(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
         let claims = self.claims(live, ordinal).await?;
-        let elsewhere = if live.has_other_persistent_volume {
+        let elsewhere = if live.template.as_deref().is_some_and(keeps_data) {
             Fact::Unknown
         } else {
             Fact::No
@@ -197,7 +205,7 @@ impl Reader<'_> {
         let covers = |budget: &PodDisruptionBudget| {
             let selector = budget.spec.as_ref().and_then(|spec| spec.selector.clone());
             let selector = selector.and_then(|selector| Selector::try_from(selector).ok());
-            selector.is_some_and(|selector| live.labels.iter().any(|labels| selector.matches(labels)))
+            selector.is_some_and(|selector| live.objects.iter().any(|pod| selector.matches(pod.labels())))
         };
         Ok(all
             .items
@@ -471,10 +479,10 @@ mod tests {
                 tls: None,
             },
             times: BTreeMap::new(),
-            labels: Vec::new(),
+            objects: Vec::new(),
             is_ordered,
             templates: Vec::new(),
-            has_other_persistent_volume: false,
+            template: None,
         };
         let why = live(true, false).blocked_by_ordering(1).unwrap();
         insta::assert_snapshot!(why);

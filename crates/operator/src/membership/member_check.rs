@@ -15,6 +15,7 @@ use jiff::Timestamp;
 use super::credentials;
 use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
+use super::liveness::UnsafeProbe;
 use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::intent::Intent;
@@ -54,6 +55,14 @@ pub(super) struct MemberCheck {
 }
 
 impl MemberCheck {
+    /// Returns the examined member's liveness probe, if it fails during a leave. The pod template counts too, because a
+    /// service mesh rewrites a pod's probes.
+    pub(super) fn unsafe_probe(&self) -> Option<UnsafeProbe> {
+        let pod = self.live.object(self.about).and_then(|pod| pod.spec.as_ref());
+        let mut specs = pod.into_iter().chain(self.live.template.as_deref());
+        specs.find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
+    }
+
     /// Steps the state machine for `operation` with the result of this check.
     pub(super) fn step(&self, operation: &Operation) -> Step {
         let looked = Event::Looked(Box::new(self.world.clone()));

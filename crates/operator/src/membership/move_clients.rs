@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_api::profile::MoveClients;
 use autoscaler_core::membership::{Effect, Leave, Operation, Step, Then, Work};
 use autoscaler_member_client::{Compiled, RebalanceMember};
 
@@ -26,11 +27,12 @@ const MESSAGE_INTERVAL: Duration = Duration::from_secs(10);
 const FEW_CLIENTS: u32 = 100;
 
 /// Restarts `totalSeconds` when a leave passes its gates after a long wait, which would have used up this step's time.
+/// With an unsafe liveness probe, any wait counts, because the time until the restart begins with the drain.
 pub(super) fn restart_time_after_gates(before: &Operation, after: &mut Operation, check: &MemberCheck) {
     let profile = &check.profile.compiled;
     let has_passed_gates = before.work == Work::Leave(Leave::Gating) && after.work != before.work;
     let has_waited = check.now.duration_since(before.started) > profile.machine().times.stall.duration();
-    if has_passed_gates && has_waited && profile.move_clients().is_some() {
+    if has_passed_gates && (has_waited || check.unsafe_probe().is_some()) && profile.move_clients().is_some() {
         after.started = check.now;
     }
 }
@@ -75,7 +77,11 @@ pub(super) async fn advance(
     let state = parts.membership.continue_client_move();
     let is_overdue = check.now.duration_since(before.started) >= profile.machine().times.total.duration() / 2;
     // The wait also follows the last disconnect, so that its client is back before the next step moves the sessions.
-    if is_overdue || state.had_no_clients() || state.rounds_without_progress >= settings.wait_seconds {
+    if is_overdue
+        || state.is_out_of_time
+        || state.had_no_clients()
+        || state.rounds_without_progress >= settings.wait_seconds
+    {
         return None;
     }
 
@@ -84,9 +90,10 @@ pub(super) async fn advance(
     operation.progress = before.progress;
     let now = context.clock.boot();
     if !is_edited && now >= state.disconnects.next_round {
-        let rate = settings.clients_per_second.unsigned_abs().into();
-        state.error = round(context, member, rate, state).await.err();
-        if state.had_no_clients() {
+        let elapsed = check.now.duration_since(before.started).as_secs();
+        let seconds_left = check.unsafe_probe().map(|probe| probe.seconds_for_move - elapsed);
+        state.error = round(context, member, settings, seconds_left, state).await.err();
+        if state.is_out_of_time || state.had_no_clients() {
             return None;
         }
         if now >= state.next_message {
@@ -113,22 +120,29 @@ pub(super) async fn advance(
     Some(report)
 }
 
-/// Counts the member's connections, and disconnects at most `rate` of its clients.
+/// Counts the member's connections, and disconnects some of its clients if all can be moved in the `seconds_left`.
 async fn round(
     context: &Context,
     member: RebalanceMember<'_>,
-    rate: u64,
+    settings: &MoveClients,
+    seconds_left: Option<i64>,
     state: &mut ClientMove,
 ) -> Result<(), String> {
     state.disconnects.next_round = context.clock.boot().plus(ROUND);
     state.rounds_without_progress += 1;
-    let count = context.members.connections(member).await?;
-    if state.remaining.is_none_or(|before| count < before) {
+    let count = context.members.connections(member).await;
+    if let Ok(count) = count
+        && state.remaining.is_none_or(|before| count < before)
+    {
         state.remaining = Some(count);
         state.rounds_without_progress = 0;
     }
-    if count > 0 {
-        disconnect_some(context, member, rate, &mut state.disconnects).await?;
+    let rate = settings.clients_per_second.unsigned_abs();
+    let moving = state.remaining.unwrap_or(0).div_ceil(rate);
+    let needed = i64::from(moving) + i64::from(settings.wait_seconds - state.rounds_without_progress);
+    state.is_out_of_time = seconds_left.is_some_and(|left| needed > left);
+    if count? > 0 && !state.is_out_of_time {
+        disconnect_some(context, member, rate.into(), &mut state.disconnects).await?;
     }
     Ok(())
 }
@@ -143,6 +157,16 @@ pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> O
     let state = membership.end_client_move()?;
     if !goes_on || state.remaining == Some(0) {
         return None;
+    }
+    if state.is_out_of_time
+        && let Some(probe) = check.unsafe_probe()
+    {
+        let message = format!(
+            "the leave goes on without the step move, and {}; {}",
+            state.describe(),
+            probe.warning
+        );
+        return Some(EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, message));
     }
     let message = format!(
         "the operator has stopped moving clients, and the leave goes on: {}",

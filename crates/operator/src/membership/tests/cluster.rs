@@ -44,6 +44,8 @@ pub(super) struct TestCluster {
     pub(super) cooldown: Seconds,
     /// The node of every pod.
     pub(super) node: Option<&'static str>,
+    /// The containers in the spec of every pod.
+    pub(super) containers: Value,
     /// The pods that have been running and Ready since a known time.
     started: BTreeMap<u32, Timestamp>,
 }
@@ -103,6 +105,7 @@ impl TestCluster {
             is_watch_silent: false,
             cooldown: Seconds::ZERO,
             node: Some("node"),
+            containers: json!([]),
             started: BTreeMap::new(),
         };
         cluster.control();
@@ -413,7 +416,7 @@ impl TestCluster {
                 "labels": {"app": "web"},
                 "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "uid": "t-1", "controller": true}],
             },
-            "spec": {"containers": [], "nodeName": self.node},
+            "spec": {"containers": self.containers, "nodeName": self.node},
             "status": {"podIP": format!("10.0.0.{ordinal}"), "conditions": [{"type": "Ready", "status": ready}]},
         });
         if let Some(at) = self.started.get(&ordinal) {

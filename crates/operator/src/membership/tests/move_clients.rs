@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use autoscaler_core::membership::Stop;
 use rstest::rstest;
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::clients::Clients;
@@ -57,6 +58,34 @@ async fn m24_clients_move_at_the_limited_rate_and_the_commit_follows_in_any_case
         remaining > 0,
         "{events}"
     );
+}
+
+#[rstest]
+#[case::old_charts(3, 150, 150, 2)]
+#[case::no_clients(3, 0, 0, 1)]
+#[case::time_for_few(10, 320, 0, 1)]
+#[case::no_time_for_many(10, 1_500, 1_500, 2)]
+#[case::advised_threshold(360, 320, 0, 0)]
+#[tokio::test(start_paused = true)]
+async fn m24_step_is_left_out_only_if_the_liveness_probe_would_fail_first(
+    #[case] threshold: u64,
+    #[case] clients: u32,
+    #[case] remaining: u32,
+    #[case] warnings: usize,
+) {
+    let mut cluster = TestCluster::new(3);
+    let probe = json!({"httpGet": {"path": "/health", "port": 8888}, "failureThreshold": threshold});
+    cluster.containers = json!([{"name": "vernemq", "livenessProbe": probe}]);
+    cluster.clients().add(2, clients);
+    // The probe does not fail while the leave waits at its gates.
+    cluster.prevent_join(1);
+    cluster.run_for(2, 100).await;
+    cluster.join_after_next_check(1);
+    cluster.until(2, in_phase(WOULD_COMMIT)).await;
+    assert!(cluster.finish_leave().await < 10 * (threshold - 2));
+    assert_eq!(cluster.clients().count(2), remaining);
+    let events = format!("{:?}", cluster.server.events());
+    assert_eq!(events.matches("UnsafeLivenessProbe").count(), warnings, "{events}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,143 @@
+//! Recognizes a liveness probe that fails during a leave, so that the kubelet would restart the member (M24).
+
+use autoscaler_api::conditions::reason;
+use autoscaler_api::profile::FailingProbes;
+use autoscaler_member_client::Compiled;
+use k8s_openapi::api::core::v1::{Container, PodSpec, Probe};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use crate::api_server::events::EventNote;
+use crate::autoscaler::membership::MembershipReport;
+
+/// The seconds that the steps after `move` get before the container could restart.
+const MARGIN: i64 = 30;
+
+/// A liveness probe that would restart the member's container before the longest step `move` has ended.
+#[derive(Debug)]
+pub(super) struct UnsafeProbe {
+    /// The seconds from the start of the drain within which `move` must end.
+    pub seconds_for_move: i64,
+    /// The cause and the remedy.
+    pub warning: String,
+}
+
+impl UnsafeProbe {
+    pub(super) fn find(pod: &PodSpec, profile: &Compiled) -> Option<Self> {
+        let failing = profile.move_clients()?.failing_probes.as_ref()?;
+        let total = i64::from(profile.machine().times.total.get());
+        let name = profile.spec().member.container.as_ref();
+        let named = pod.containers.iter().find(|it| Some(&it.name) == name);
+        let containers = named.map_or(&pod.containers[..], std::slice::from_ref);
+        containers
+            .iter()
+            .find_map(|container| Self::of(container, failing, total))
+    }
+
+    fn of(container: &Container, failing: &FailingProbes, total_seconds: i64) -> Option<Self> {
+        let probe = container.liveness_probe.as_ref()?;
+        let target = failing_path(probe, failing).or_else(|| failing_port(probe, container, failing))?;
+        let period = i64::from(probe.period_seconds.unwrap_or(10).max(1));
+        // The first failure can come at once.
+        let restarts_after = period * (i64::from(probe.failure_threshold.unwrap_or(3)) - 1);
+        if restarts_after - MARGIN >= total_seconds / 2 {
+            return None;
+        }
+        let threshold = total_seconds.max(2 * MARGIN + 4 * period) / period;
+        let other_path = match &failing.safe_path {
+            Some(path) => format!("probe {path} instead, or "),
+            None => String::new(),
+        };
+        Some(Self {
+            seconds_for_move: restarts_after - MARGIN,
+            warning: format!(
+                "the liveness probe on {target} can restart container {} after {restarts_after} s of a leave, so clients \
+                 that cannot be moved by then are disconnected all at once: {other_path}set its failureThreshold to {threshold}",
+                container.name
+            ),
+        })
+    }
+
+    /// Adds the warning to `MembershipHealthy`, and sends it as an event unless the `last` report had it.
+    pub(super) fn report(&self, report: &mut MembershipReport, last: Option<&MembershipReport>) {
+        report.healthy.2 = format!("{}; {}", report.healthy.2, self.warning);
+        if !last.is_some_and(|last| last.healthy.2.contains(&self.warning)) {
+            let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, self.warning.clone());
+            report.events.insert(0, event);
+        }
+    }
+}
+
+fn failing_path(probe: &Probe, failing: &FailingProbes) -> Option<String> {
+    let mut paths: Vec<&str> = probe.http_get.iter().filter_map(|http| http.path.as_deref()).collect();
+    let arguments = probe.exec.iter().flat_map(|exec| exec.command.iter().flatten());
+    for word in arguments.flat_map(|it| it.split([' ', '\n', '"', '\'', ';', '|', ')', '>'])) {
+        // In a URL, the path follows the port.
+        if let Some((_, port_and_path)) = word.rsplit_once(':') {
+            paths.extend(port_and_path.split_once('/').map(|(_, path)| path));
+        }
+    }
+    let is_probed = |known: &&String| paths.iter().any(|path| bare(path) == bare(known));
+    failing.paths.iter().find(is_probed).cloned()
+}
+
+/// Removes the query string and the outer slashes of a path.
+fn bare(path: &str) -> &str {
+    path.split_once('?').map_or(path, |(path, _)| path).trim_matches('/')
+}
+
+fn failing_port(probe: &Probe, container: &Container, failing: &FailingProbes) -> Option<String> {
+    let probed = match &probe.tcp_socket.as_ref()?.port {
+        IntOrString::Int(number) => number.to_string(),
+        IntOrString::String(name) => name.clone(),
+    };
+    let mut fails = failing.ports.contains(&probed);
+    for port in container.ports.iter().flatten() {
+        let aliases = [port.container_port.to_string(), port.name.clone().unwrap_or_default()];
+        fails |= aliases.contains(&probed) && aliases.iter().any(|it| failing.ports.contains(it));
+    }
+    fails.then(|| format!("port {probed}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use autoscaler_member_client::built_in;
+    use rstest::rstest;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn find(containers: &Value) -> Option<UnsafeProbe> {
+        let pod = serde_json::from_value(json!({"containers": containers})).unwrap();
+        UnsafeProbe::find(&pod, &built_in("vernemq").unwrap())
+    }
+
+    #[rstest]
+    #[case(json!({"httpGet": {"path": "/health", "port": "api"}}), true)]
+    #[case(json!({"httpGet": {"path": "health/?from=kubelet", "port": 8888}}), true)]
+    #[case(json!({"httpGet": {"path": "/health/listeners", "port": 8888}}), true)]
+    #[case(json!({"httpGet": {"path": "/health/ping", "port": 8888}}), false)]
+    #[case(json!({"httpGet": {"path": "/healthz", "port": 8888}}), false)]
+    #[case(json!({"tcpSocket": {"port": 1883}}), true)]
+    #[case(json!({"tcpSocket": {"port": 11883}}), true)]
+    #[case(json!({"tcpSocket": {"port": "tls"}}), true)]
+    #[case(json!({"tcpSocket": {"port": 8888}}), false)]
+    #[case(json!({"exec": {"command": ["sh", "-c", "curl -f 'http://$IP:8888/health' || exit 1"]}}), true)]
+    #[case(json!({"exec": {"command": ["curl", "localhost:8888/health/ping"]}}), false)]
+    #[case(json!({"exec": {"command": ["/health"]}}), false)]
+    fn m24_only_a_probe_that_needs_the_mqtt_listeners_is_unsafe(#[case] probe: Value, #[case] is_unsafe: bool) {
+        let ports = json!([{"name": "mqtt", "containerPort": 11883}, {"name": "tls", "containerPort": 8883}]);
+        let container = json!({"name": "other", "ports": ports, "livenessProbe": probe});
+        assert_eq!(find(&json!([container])).is_some(), is_unsafe);
+        assert!(find(&json!([container, {"name": "vernemq", "readinessProbe": probe}])).is_none());
+    }
+
+    #[rstest]
+    fn m24_advised_threshold_ends_the_warning(#[values(1, 7, 10, 900)] period: u32) {
+        let with = |threshold: u32| {
+            let probe = json!({"tcpSocket": {"port": 1883}, "periodSeconds": period, "failureThreshold": threshold});
+            find(&json!([{"name": "vernemq", "livenessProbe": probe}]))
+        };
+        let warning = with(3).unwrap().warning;
+        assert!(with(warning.rsplit(' ').next().unwrap().parse().unwrap()).is_none());
+    }
+}
