@@ -12,6 +12,7 @@
 //! run every five minutes (M14b). [`MembershipState`](crate::autoscaler::membership::MembershipState) describes a leave
 //! from start to end.
 
+mod aborts;
 mod conditions;
 mod credentials;
 mod deletion;

@@ -80,7 +80,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         OPERATION_ABORTED,
-        "The operation was aborted, and all its steps were undone. The message says why.",
+        "The operation was aborted. The message says why, and whether the member has restarted meanwhile.",
     ),
     (
         OPERATION_ABANDONED,

@@ -166,6 +166,9 @@ pub fn ended(operation: &Operation, ended: Ended) -> String {
             operation.work.phase(),
             cause_of(cause)
         ),
+        (Work::Leave(_), Ended::Aborted(cause @ AbortCause::PodReplaced)) => {
+            format!("removing {name} was aborted: {}", cause_of(cause))
+        }
         (_, Ended::Aborted(cause)) => format!(
             "{} {name} was aborted and fully undone: {}",
             if matches!(operation.work, Work::Join(_)) {
@@ -192,7 +195,7 @@ pub fn ended(operation: &Operation, ended: Ended) -> String {
 /// Describes why an operation is aborted.
 pub fn cause_of(cause: AbortCause) -> String {
     match cause {
-        AbortCause::Load => "the metrics now recommend scaling in the other direction",
+        AbortCause::Load => "the metrics no longer call for it",
         AbortCause::Gate => "a gate closed",
         AbortCause::Deadline => "the operation took longer than the profile allows",
         AbortCause::Refused => "the member rejected the step",

@@ -110,6 +110,8 @@ struct Execution {
     act_in_flight: Option<AbortOnDropHandle<Acted>>,
     /// The HTTP error with which a member responded to the last drain, undo or forget request.
     act_error: Option<String>,
+    /// The name of the last gate that was found closed.
+    closed_gate: Option<Box<str>>,
     /// The number of consecutive scale writes that the API server has rejected.
     rejected_writes: u32,
     /// Whether the last check found the operation stalled.
@@ -447,6 +449,10 @@ impl MembershipState {
         self.execution.client_move.take()
     }
 
+    pub(crate) fn record_closed_gate(&mut self, name: &str) {
+        self.execution.closed_gate = Some(name.into());
+    }
+
     /// Records whether the operation is stalled. Returns `true` only when a stall begins.
     pub(crate) fn record_stall(&mut self, is_stalled: bool) -> bool {
         let was_stalled = std::mem::replace(&mut self.execution.is_stalled, is_stalled);
@@ -492,20 +498,20 @@ impl MembershipState {
         *count > 1
     }
 
-    /// Adds the operation's result to the past operations, with `detail` appended to its message. Returns the past
+    /// Adds the operation's result to the past operations, with its `message`. Returns the past
     /// operations as they were before, for [`revert_result`](Self::revert_result).
     pub(crate) fn record_result(
         &mut self,
         operation: &Operation,
         ended: Ended,
-        detail: &str,
+        message: &str,
         snapshot: &Snapshot,
         now: Timestamp,
     ) -> PastOperations {
         let before = self.past.clone();
         let past = &mut self.past;
         past.record_end(operation, ended, snapshot.generation, now);
-        past.last_result = past.last_result.take().map(|result| clip(result + detail, MAX_DOING));
+        past.last_result = Some(clip(format!("{}: {message}", whole_seconds(now)), MAX_DOING));
         past.prune_forgotten(&snapshot.requests.forget);
         self.update_operation(operation.clone());
         before
@@ -568,6 +574,10 @@ impl MembershipState {
     /// Returns the HTTP error with which a member responded to the last drain, undo or forget request.
     pub(crate) fn act_error(&self) -> Option<&str> {
         self.execution.act_error.as_deref()
+    }
+
+    pub(crate) fn closed_gate(&self) -> Option<&str> {
+        self.execution.closed_gate.as_deref()
     }
 
     /// Returns whether the last check found the operation stalled.

@@ -7,6 +7,7 @@ use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
 
+use super::aborts::name_gate;
 use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
@@ -152,7 +153,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
     .flatten()
     .collect();
     if faults.is_empty() {
-        let message = format!("{} members respond, are healthy and list each other", others().count());
+        let message = "the members respond, are healthy and list each other".to_owned();
         return (Status::True, reason::MEMBERS_AGREE, message);
     }
     unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
@@ -211,7 +212,7 @@ fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<Strin
 }
 
 /// Returns an event if the operation has moved to another phase or drain step.
-pub(super) fn advanced(before: &Operation, after: &Operation) -> Option<EventNote> {
+pub(super) fn advanced(before: &Operation, after: &Operation, closed_gate: Option<&str>) -> Option<EventNote> {
     let is_same = before.work.phase() == after.work.phase() && step(before) == step(after);
     if is_same {
         return None;
@@ -220,7 +221,11 @@ pub(super) fn advanced(before: &Operation, after: &Operation) -> Option<EventNot
         Work::Leave(Leave::Aborting { .. }) => (reason::OPERATION_ABORTING, true),
         Work::Leave(_) | Work::Join(_) | Work::Forget => (reason::OPERATION_ADVANCED, false),
     };
-    Some(EventNote::operation(reason, is_warning, explain::operation(after)))
+    Some(EventNote::operation(
+        reason,
+        is_warning,
+        name_gate(&explain::operation(after), closed_gate),
+    ))
 }
 
 fn step(operation: &Operation) -> Option<&str> {

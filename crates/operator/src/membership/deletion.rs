@@ -21,7 +21,7 @@ pub(super) async fn end_without_target(context: &Context, parts: &mut Membership
     let mut report = MembershipReport::unknown("the StatefulSet no longer exists");
     if let Some(operation) = parts.membership.operation().cloned() {
         let gone = Ended::Aborted(AbortCause::TargetGoing);
-        end(context, parts, &operation, gone, &mut report).await;
+        end(context, parts, &operation, gone, None, &mut report).await;
     }
     report
 }

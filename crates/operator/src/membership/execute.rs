@@ -9,7 +9,7 @@ use std::time::Duration;
 use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
 use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
 use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
-use autoscaler_core::explain::{membership as explain, whole_seconds};
+use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{
     AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, PROOF_LIFETIME, Reply, Then, Wait, Work, adopt,
     begin as core_begin,
@@ -26,7 +26,7 @@ use tracing::Instrument;
 
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::member_check::{MemberCheck, reader};
-use super::{conditions, finalizer, move_clients, rebalance, waits};
+use super::{aborts, conditions, finalizer, move_clients, rebalance, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
 use crate::autoscaler::membership::intent::Intent;
@@ -124,6 +124,9 @@ pub(super) async fn advance(
     }
     let mut after = next.operation;
     move_clients::restart_time_after_gates(&before, &mut after, check);
+    if let Some(gate) = check.world.shut_gate(false).filter(|gate| gate.is_open.is_no()) {
+        parts.membership.record_closed_gate(&gate.name);
+    }
     let shown = |operation| move_clients::as_shown(operation, &check.profile.compiled);
     let mut wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),
@@ -147,7 +150,9 @@ pub(super) async fn advance(
             obstacle = conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed);
         }
     }
-    report.doing = Some(doing);
+    let gate = parts.membership.closed_gate();
+    report.stable.2 = aborts::name_gate(&report.stable.2, gate);
+    report.doing = Some(aborts::name_gate(&doing, gate));
     if let Some(why) = obstacle {
         report.add(why);
     }
@@ -163,7 +168,7 @@ pub(super) async fn advance(
     }
     report
         .events
-        .extend(conditions::advanced(&shown(&before), &shown(&after)));
+        .extend(conditions::advanced(&shown(&before), &shown(&after), gate));
     if parts
         .membership
         .record_stall(wait.as_ref().is_some_and(waits::is_stalled))
@@ -176,7 +181,7 @@ pub(super) async fn advance(
             parts.membership.update_operation(after);
             check_soon(context, parts.membership);
         }
-        Then::End(ended) => end(context, parts, &after, ended, &mut report).await,
+        Then::End(ended) => end(context, parts, &after, ended, Some(check), &mut report).await,
         Then::Act(effect) => store_and_act(context, parts, Act::new(check, after, effect), &mut report).await,
     }
     report.events.extend(move_clients::finish(parts.membership, check));
@@ -531,15 +536,13 @@ pub(super) async fn end(
     parts: &mut MembershipParts<'_>,
     operation: &Operation,
     ended: Ended,
+    check: Option<&MemberCheck>,
     report: &mut MembershipReport,
 ) {
-    let error = match parts.membership.act_error() {
-        Some(error) if matches!(ended, Ended::Aborted(_)) => format!(" ({error})"),
-        Some(_) | None => String::new(),
-    };
+    let sentence = aborts::describe_end(operation, ended, parts.membership, check);
     let before = parts
         .membership
-        .record_result(operation, ended, &error, parts.snapshot, parts.began);
+        .record_result(operation, ended, &sentence, parts.snapshot, parts.began);
     if !store_end(context, parts).await {
         parts.membership.revert_result(before);
         report.add("the end of the operation could not be saved in the status; retrying");
@@ -554,7 +557,6 @@ pub(super) async fn end(
             .replace_intent(Intent::undecided(parts.snapshot, parts.spec, parts.began));
     }
     context.metrics.operation_ended(operation, ended);
-    let sentence = explain::ended(operation, ended) + &error;
     let (reason, is_warning) = match ended {
         Ended::Done => (reason::OPERATION_DONE, false),
         Ended::Aborted(_) => (reason::OPERATION_ABORTED, true),

@@ -1,10 +1,8 @@
 //! The state that is kept between operations, in `status.membership`.
 
 use autoscaler_api::MembershipStatus;
-use autoscaler_api::conditions::clip;
 use autoscaler_api::limits::MAX_FORGOTTEN;
-use autoscaler_api::status::MAX_DOING;
-use autoscaler_core::explain::{membership as explain, whole_seconds};
+use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{Aborts, Ended, Operation, Retry, Work};
 use autoscaler_core::{Replicas, Seconds};
 use jiff::Timestamp;
@@ -123,8 +121,6 @@ impl PastOperations {
     /// follow.
     pub(crate) fn record_end(&mut self, operation: &Operation, ended: Ended, generation: i64, now: Timestamp) {
         self.last_id = Some(operation.id.clone());
-        let result = format!("{}: {}", whole_seconds(now), explain::ended(operation, ended));
-        self.last_result = Some(clip(result, MAX_DOING));
         if operation.work == Work::Forget {
             self.record_forget(operation, ended);
         }

@@ -1,0 +1,60 @@
+//! Adds to the messages of an aborted leave what the stored operation lacks: the closed gate, and the member's restart.
+
+use autoscaler_core::explain::{membership as explain, whole_seconds};
+use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
+
+use super::member_check::MemberCheck;
+use crate::autoscaler::membership::MembershipState;
+
+/// Describes how an operation ended. `check` is `None` if the target no longer exists.
+pub(super) fn describe_end(
+    operation: &Operation,
+    ended: Ended,
+    membership: &MembershipState,
+    check: Option<&MemberCheck>,
+) -> String {
+    let mut text = explain::ended(operation, ended);
+    let Ended::Aborted(cause) = ended else { return text };
+    let was_draining = matches!(operation.work, Work::Leave(Leave::Aborting { .. })) && cause != AbortCause::Leftover;
+    if was_draining && check.is_some_and(|check| has_restarted(operation, check)) {
+        text = format!(
+            "removing {} was aborted: {}; the member restarted during the leave, which disconnected its clients and may \
+             have lost messages or writes: check the events and the liveness probe of its pod",
+            operation.member.name,
+            explain::cause_of(cause)
+        );
+    }
+    if let Some(error) = membership.act_error() {
+        text = format!("{text} ({error})");
+    }
+    name_gate(&text, membership.closed_gate())
+}
+
+/// Puts the name of the closed gate, if it is known, into a message about an abort.
+pub(super) fn name_gate(text: &str, gate: Option<&str>) -> String {
+    match gate {
+        Some(gate) => text.replace(&explain::cause_of(AbortCause::Gate), &format!("the gate {gate} closed")),
+        None => text.to_owned(),
+    }
+}
+
+/// Returns whether the member's pod was replaced, or its container has exited, since the operation began.
+fn has_restarted(operation: &Operation, check: &MemberCheck) -> bool {
+    let Some(pod) = check.live.object(operation.member.ordinal) else {
+        return false;
+    };
+    if pod.metadata.uid != operation.member.uid {
+        return true;
+    }
+    let all = pod
+        .status
+        .as_ref()
+        .and_then(|it| it.container_statuses.as_deref())
+        .unwrap_or_default();
+    let name = check.profile.compiled.spec().member.container.as_ref();
+    let named = all.iter().find(|it| Some(&it.name) == name);
+    let containers = named.map_or(all, std::slice::from_ref);
+    let states = containers.iter().flat_map(|it| [&it.state, &it.last_state]).flatten();
+    let mut exits = states.filter_map(|state| state.terminated.as_ref()?.finished_at.as_ref());
+    exits.any(|at| at.0 >= whole_seconds(operation.started))
+}
