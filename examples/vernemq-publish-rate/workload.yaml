@@ -169,11 +169,19 @@ spec:
           containerPort: 4369
         # The kubelet restarts a broker that has left. It must not serve clients alone before its pod is removed, which
         # takes a moment, or half a minute if the operator has just crashed. The delay must also exceed a broker's start
-        # time: /health succeeds before the broker has joined, and a broker that has had a client can no longer join.
+        # time: the port opens before the broker has joined, and a broker that has had a client can no longer join.
         readinessProbe:
           initialDelaySeconds: 90
+          # A leaving broker closes this port, and must drop out of the Service before its clients reconnect.
+          periodSeconds: 2
+          tcpSocket:
+            port: mqtt
+        # Not /health or the MQTT port, which fail during a leave.
+        livenessProbe:
+          initialDelaySeconds: 90
+          timeoutSeconds: 5
           httpGet:
-            path: /health
+            path: /health/ping
             port: metrics
         volumeMounts:
         - name: data

@@ -19,6 +19,7 @@ mod numbers;
 mod overtaken;
 mod panels;
 mod previous;
+mod probes;
 pub(crate) mod profiles;
 mod pulse;
 mod rabbitmq;

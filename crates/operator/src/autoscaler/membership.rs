@@ -553,6 +553,12 @@ impl MembershipState {
         self.operation().filter(has_begun).map(|operation| &operation.member)
     }
 
+    /// Returns the replicas that remain after a leave that has passed its gates.
+    pub(crate) fn replicas_after_leave(&self) -> Option<Replicas> {
+        self.leaving()?;
+        Some(self.operation()?.to)
+    }
+
     /// Returns the replica count that a series of operations is moving toward. The rate limits allowed that count when
     /// the first operation began (M20).
     pub(crate) fn goal(&self) -> Option<Replicas> {

@@ -42,6 +42,8 @@ pub(crate) struct Input<'a> {
     pub has_members: bool,
     /// Whether a member is leaving or joining.
     pub has_operation: bool,
+    /// The replicas that remain once the member that is being drained has left.
+    pub replicas_after_leave: Option<Replicas>,
     /// Whether the evaluation restarted because a write found the target changed. The watch cache may still be stale.
     pub is_retry: bool,
     pub now: Timestamp,
@@ -246,7 +248,13 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     };
     let own = pods.as_ref().ok().and_then(Option::as_ref);
     let went_on = memory.rollout_since.map(|(at, _)| at);
-    if let Some(shortage) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
+    // A leaving member is expected to be unready.
+    if input
+        .replicas_after_leave
+        .is_some_and(|remaining| target.ready >= Some(remaining))
+    {
+        memory.shortage = None;
+    } else if let Some(shortage) = shortage::observe(&mut memory.shortage, &target, went_on, now) {
         let subject = Subject {
             namespace: &namespace,
             name: &reference.name,

@@ -144,6 +144,17 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
         let missing: Vec<&str> = names(&|other| !lists.contains(&other.member));
         (!missing.is_empty()).then(|| format!("{} does not list {}", pod.member, missing.join(", ")))
     });
+    if let Some(pod) = check.returning.and_then(|ordinal| world.pod(ordinal))
+        && unready == [pod.member.as_str()]
+        && sick.is_empty()
+        && split.is_none()
+    {
+        let message = format!(
+            "the leave of {} was aborted, and its pod is not Ready again yet",
+            pod.member
+        );
+        return (Status::Unknown, reason::NOT_PROBED, message);
+    }
     let faults: Vec<String> = [
         (!sick.is_empty()).then(|| format!("members that report being unhealthy: {}", sick.join(", "))),
         (!unready.is_empty()).then(|| format!("pods not Ready: {}", unready.join(", "))),

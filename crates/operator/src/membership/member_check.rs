@@ -42,6 +42,8 @@ pub(super) struct MemberCheck {
     pub about: u32,
     /// The time from which the examined member's pod has `stallSeconds` to join. `None` if it has no node (M8).
     pub pod_start: Option<Timestamp>,
+    /// The ordinal of a member whose leave was just aborted, so that its readiness probe may not have succeeded yet.
+    pub returning: Option<u32>,
     /// The name of a member that was removed without a drain.
     pub undrained: Option<String>,
     /// Messages for the user about failed requests and unreadable responses.
@@ -181,7 +183,13 @@ pub(super) async fn check_members(
             .map_or(Some(PodStart::UNKNOWN), |times| times.start)?;
         Some(parts.membership.record_pod_start(uid, found, parts.began))
     });
+    let gossip = profile.compiled.machine().times.gossip.duration();
+    let returning = match parts.membership.past().aborts.last {
+        Some(aborted) if parts.began.duration_since(aborted) < gossip => seen.target.ordinals().next_back(),
+        _ => None,
+    };
     Ok(MemberCheck {
+        returning,
         pod_start,
         at,
         now: parts.began,

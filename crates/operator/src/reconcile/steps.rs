@@ -46,6 +46,7 @@ pub(super) async fn observe(
         outdated_crd: autoscaler.status.outdated_crd.as_deref(),
         has_members: autoscaler.has_members(),
         has_operation: autoscaler.membership.is_busy(),
+        replicas_after_leave: autoscaler.membership.replicas_after_leave(),
         is_retry,
         now,
     };

@@ -1,0 +1,126 @@
+//! A leave under the probes of VerneMQ's charts and of the example, on simulated brokers (M24).
+
+use std::time::Instant;
+
+use autoscaler_api::conditions::reason;
+use autoscaler_testkit::wait::eventually_slowly;
+use k8s_openapi::api::core::v1::Event;
+use kube::api::{Api, ListParams};
+use serde_json::{Value, json};
+
+use super::member_cluster::{MemberCluster, TIMEOUT};
+use super::walk::crash_case::CrashCase;
+use crate::test_env::{Operator, assert_mentions};
+
+/// Returns the liveness probe of VerneMQ's charts up to 2.0.1.
+pub(super) fn old_charts() -> Value {
+    json!({"livenessProbe": {
+        "httpGet": {"path": "/health", "port": 8888},
+        "initialDelaySeconds": 90, "periodSeconds": 10, "timeoutSeconds": 5, "failureThreshold": 3,
+    }})
+}
+
+/// Returns the probes of the example.
+pub(super) fn example() -> Value {
+    let workload = include_str!("../../../examples/vernemq-publish-rate/workload.yaml");
+    let objects: Vec<Value> = serde_saphyr::from_multiple(workload).unwrap();
+    let set = objects.iter().find(|it| it["kind"] == "StatefulSet").unwrap();
+    let container = &set["spec"]["template"]["spec"]["containers"][0];
+    json!({"readinessProbe": container["readinessProbe"], "livenessProbe": container["livenessProbe"]})
+}
+
+impl MemberCluster {
+    /// Returns the reasons of the autoscaler's Warning events.
+    pub(super) async fn warnings(&self) -> Vec<String> {
+        let events: Api<Event> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
+        let warnings = ListParams::default().fields("type=Warning,involvedObject.kind=MetricAutoscaler");
+        let warnings = events.list(&warnings).await.unwrap().into_iter();
+        warnings.filter_map(|event| event.reason).collect()
+    }
+
+    /// Returns whether the second broker is Ready, and how often it has restarted.
+    pub(super) async fn leaver(&self) -> (bool, i32) {
+        let status = self.pods().get("broker-1").await.unwrap().status.unwrap();
+        let container = &status.container_statuses.unwrap()[0];
+        (container.ready, container.restart_count)
+    }
+}
+
+/// Starts two brokers. The second has a client, so its step `move` takes four minutes.
+async fn start(probes: Value) -> (CrashCase, Operator) {
+    let case = CrashCase::with_options("probes", 2, 15, |options| options.probes = probes.clone()).await;
+    let slow = json!({"moveClients": {"waitSeconds": 240}, "times": {"gossipSeconds": 30}});
+    case.edit_profile(slow).await;
+    case.broker(1).unwrap().connect("device").await.unwrap();
+    let operator = case.operator("operator").await;
+    case.autoscale().await;
+    (case, operator)
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m24_liveness_probe_on_health_raises_a_warning_and_the_leave_ends_without_the_step_move() {
+    let mut probes = old_charts();
+    // This leaves a busy machine time for the other steps.
+    probes["livenessProbe"]["failureThreshold"] = json!(20);
+    let (case, _operator) = start(probes).await;
+    let message = case.cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
+    assert_mentions(&message, &["/health/ping", "failureThreshold to 360"]);
+    case.cluster.wait_describe(reason::UNSAFE_LIVENESS_PROBE).await;
+
+    case.recommend(1).await;
+    case.cluster.wait_left(2).await;
+    case.assert_ends_intact(1).await;
+    assert_eq!(case.cluster.calls("client-id="), 0);
+    assert_eq!(case.cluster.warnings().await, [reason::UNSAFE_LIVENESS_PROBE; 2]);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m24_without_failing_probes_in_the_profile_the_broker_is_killed_and_the_abort_says_so() {
+    let mut probes = old_charts();
+    probes["livenessProbe"]["periodSeconds"] = json!(1);
+    let (case, operator) = start(probes).await;
+    case.edit_profile(json!({"moveClients": {"failingProbes": null}})).await;
+    operator.wait_evaluations(3).await;
+    case.recommend(1).await;
+    let cluster = &case.cluster;
+    eventually_slowly("the broker restarts", TIMEOUT, || async {
+        cluster.leaver().await.1 > 0
+    })
+    .await;
+    cluster.close_gate().await;
+    cluster
+        .wait_result("was aborted: the gate netsplit closed; the member restarted")
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m24_leaver_is_unready_without_a_warning_and_ready_again_after_an_abort() {
+    let (case, operator) = start(example()).await;
+    let cluster = &case.cluster;
+    cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
+    case.recommend(1).await;
+    eventually_slowly("the broker is unready", TIMEOUT, || async { !cluster.leaver().await.0 }).await;
+    // Missing replicas are reported after two minutes.
+    let unready = Instant::now();
+    while unready.elapsed().as_secs() < 125 {
+        operator.wait_evaluations(5).await;
+    }
+    let status = cluster.env.status("broker").await;
+    assert_eq!(status.not_ready_since, None);
+    assert_mentions(&status.summary.unwrap(), &["step move"]);
+    assert_eq!(cluster.calls("client-id=device"), 1);
+
+    case.recommend(2).await;
+    cluster
+        .wait_result("fully undone: the metrics no longer call for it")
+        .await;
+    cluster.wait_pods(2).await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(cluster.leaver().await, (true, 0));
+    let mut warnings = cluster.warnings().await;
+    warnings.retain(|it| it != reason::OPERATION_ABORTING && it != reason::OPERATION_ABORTED);
+    assert_eq!(warnings, [""; 0]);
+}
