@@ -7,6 +7,8 @@
 
 use std::time::Duration;
 
+use autoscaler_api::conditions::clip;
+use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status, v1beta1};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
@@ -18,6 +20,9 @@ use crate::api_server::{FIELD_MANAGER, resources};
 use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::status::{StatusWrite, StoredStatus, WriteFailure};
 use crate::context::Context;
+
+const REBALANCE_NOT_STORED: &str = "the installed CustomResourceDefinition lacks status.rebalance, so each new leader may \
+    move clients again: apply the CRDs of this operator version";
 
 /// Stores a status that records an action that the caller is about to take: a request to a member, or a scale-down to
 /// zero. The caller must not act unless the write is accepted (M15).
@@ -141,7 +146,16 @@ async fn apply(
     match patch(context, snapshot, stored, json!(whole)).await {
         // Scaling needs none of these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
-            patch(context, snapshot, stored, json!(next)).await
+            tracing::warn!(
+                namespace = %snapshot.namespace, name = %snapshot.name, %error,
+                "the CRD of MetricAutoscaler is outdated, so some status fields are not stored: apply the CRDs of this version"
+            );
+            let mut next = json!(next);
+            let summary = next["summary"].as_str().unwrap_or_default();
+            if stored.rebalance.is_some() && !summary.contains(REBALANCE_NOT_STORED) {
+                next["summary"] = clip(format!("{REBALANCE_NOT_STORED}; {summary}"), MAX_SUMMARY).into();
+            }
+            patch(context, snapshot, stored, next).await
         }
         result => result,
     }
