@@ -15,7 +15,7 @@ lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run actionlint on t
 	@$(WITH_TOOLS) actionlint
 	@$(WITH_TOOLS) shellcheck .ci/run $(MAKE_DIR)/{own-network,pack-plugin,prerequisites,rust-stand-in,zig-cc} \
 		tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
-	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools/queues
+	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 .PHONY: doc

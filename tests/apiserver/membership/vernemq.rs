@@ -2,6 +2,7 @@
 
 mod crowd;
 mod devices;
+mod paho;
 mod refill;
 mod story;
 
@@ -28,12 +29,15 @@ const SESSIONS: u32 = 100;
 /// The port of the broker itself, where requests are not recorded.
 const PORT: u16 = 18_888;
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 enum Pods {
     WithoutClaims,
     WithClaims,
-    /// The pods have volume claims, and become Ready only after 90 seconds.
+    /// The pods have volume claims, and the example's probes, so they become Ready only after 90 seconds.
     LikeTheGuide,
+    /// The same without that delay at their first start.
+    WithExampleProbes,
+    WithOldLivenessProbe,
 }
 
 struct Brokers {
@@ -56,6 +60,11 @@ impl Brokers {
             let mut options = options.clone();
             (options.has_claims, options.ready_after) = (pods != Pods::WithoutClaims, 90);
             options.flags.push(format!("--auth-mode={auth_mode}"));
+            options.probes = match pods {
+                Pods::LikeTheGuide | Pods::WithExampleProbes => super::probes::example(),
+                Pods::WithOldLivenessProbe => super::probes::old_charts(),
+                Pods::WithoutClaims | Pods::WithClaims => Value::Null,
+            };
             let mut set = vernemq(&options, &release.program());
             if pods == Pods::LikeTheGuide {
                 let annotations = set["spec"]["template"]["metadata"]["annotations"].as_object_mut();

@@ -4,6 +4,7 @@
 mod broker;
 pub mod clients;
 mod nodes;
+pub mod paho;
 mod reading;
 pub mod release;
 

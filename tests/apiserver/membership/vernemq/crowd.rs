@@ -11,8 +11,6 @@ use std::time::Duration;
 use autoscaler_testkit::hosts::new_address;
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::wait::{eventually, eventually_slowly, within};
-use k8s_openapi::api::core::v1::Event;
-use kube::api::{Api, ListParams};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -114,10 +112,7 @@ async fn scale_down(brokers: &Brokers, groups: &[Devices; 3]) {
     if drained.is_ok() {
         cluster.wait_left(3).await;
     }
-    let events: Api<Event> = Api::namespaced(env.client.clone(), &env.namespace);
-    let warnings = ListParams::default().fields("type=Warning,involvedObject.kind=MetricAutoscaler");
-    let warnings = events.list(&warnings).await.unwrap().into_iter();
-    let warnings: Vec<_> = warnings.filter_map(|event| event.reason.zip(event.message)).collect();
+    let warnings = cluster.warnings().await;
     println!("Warning events: {warnings:?}");
     assert!(drained.is_ok(), "the drain has not ended");
     let queued = brokers.fetch_messages(2).await;
@@ -133,7 +128,7 @@ async fn scale_down(brokers: &Brokers, groups: &[Devices; 3]) {
     assert!(traffic.most_offline <= 300, "too many clients were offline together");
     let (lost, _) = traffic.losses(0..ends[0].1);
     assert_eq!(lost, 0, "moved clients lost acknowledged messages");
-    assert_eq!(warnings, []);
+    assert_eq!(warnings, [""; 0]);
 }
 
 /// Gives each broker a listener for a second mountpoint. Returns the listeners' addresses by those of the pods.

@@ -28,7 +28,7 @@ pub(super) struct Traffic {
     /// The number of clients that the publisher sends to.
     receivers: u32,
     acknowledged: BTreeSet<u32>,
-    received: BTreeSet<u32>,
+    pub(super) received: BTreeSet<u32>,
     pub(super) duplicates: u32,
     pub(super) lost_sessions: u32,
     /// The time since which each disconnected client has been offline, by the client's number.
@@ -144,7 +144,8 @@ impl Devices {
         }
     }
 
-    async fn connect(&self, id: &str) -> io::Result<Client> {
+    /// Chooses a Ready pod at random.
+    pub(super) fn endpoint(&self) -> io::Result<Ipv4Addr> {
         let random = RandomState::new();
         let endpoint = self
             .traffic()
@@ -152,6 +153,10 @@ impl Devices {
             .iter()
             .copied()
             .min_by_key(|it| random.hash_one(it));
-        Client::connect(endpoint.ok_or(io::ErrorKind::NotFound)?, id, id.is_empty()).await
+        Ok(endpoint.ok_or(io::ErrorKind::NotFound)?)
+    }
+
+    async fn connect(&self, id: &str) -> io::Result<Client> {
+        Client::connect(self.endpoint()?, id, id.is_empty()).await
     }
 }
