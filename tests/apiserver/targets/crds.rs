@@ -75,6 +75,57 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
+async fn m23_summary_names_an_outdated_crd_for_as_long_as_it_drops_the_times_of_rebalances() {
+    let (plane, _alone) = SecondPlane::exclusive().await;
+    let env = TestEnv::on(plane, "no-rebalance").await;
+    env.rights_are_missing();
+    env.set_load(100.0).await;
+    env.workload("StatefulSet", "web", 1).await;
+    let metric = json!({"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    let spec = json!({"metrics": [metric], "membership": {"profileName": "vernemq"}, "rebalance": {}});
+    env.create(&env.beta("StatefulSet", "web", spec)).await;
+    let past = Patch::Merge(json!({"status": {"rebalance": {"lastTime": "2026-01-01T00:00:00Z"}}}));
+    env.api(KIND)
+        .patch_status("web", &PatchParams::default(), &past)
+        .await
+        .unwrap();
+    let operator = env.operator().await;
+    operator.wait_evaluations(1).await;
+
+    // Each edit causes a status write.
+    let maximum = std::cell::Cell::new(20);
+    let wait_until_named = async |is_named: bool| {
+        eventually("the summary follows the CRD", DEADLINE, || async {
+            env.edit(
+                "web",
+                json!({"spec": {"maxReplicas": maximum.replace(maximum.get() + 1)}}),
+            )
+            .await;
+            operator.wait_evaluations(2).await;
+            env.status("web")
+                .await
+                .summary
+                .unwrap_or_default()
+                .contains("lacks status.rebalance")
+                == is_named
+        })
+        .await;
+    };
+    install_variant(plane, |schema| {
+        schema["status"]["properties"]
+            .as_object_mut()
+            .unwrap()
+            .remove("rebalance")
+            .unwrap();
+    })
+    .await;
+    wait_until_named(true).await;
+    install(plane).await;
+    wait_until_named(false).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
     let (plane, _alone) = SecondPlane::exclusive().await;
     let env = TestEnv::on(plane, "older").await;
