@@ -1,12 +1,11 @@
 //! Computes a target's desired replicas from the target and its metrics. Writes nothing to the cluster.
 
 pub(crate) mod busy_pods;
+pub(crate) mod data_checks;
 pub(crate) mod decide;
-pub(crate) mod empty_rates;
 pub(crate) mod histories;
 pub(crate) mod latency;
 mod limiting_query;
 pub(crate) mod observe;
-pub(crate) mod probe;
 mod query_deadline;
 pub(crate) mod read;

@@ -4,13 +4,18 @@
 //! selector from a [`Store`], and block scaling only on evidence of a failure. This module sends no request itself.
 
 mod absence;
+mod client;
 mod context;
 mod correction;
 pub mod facts;
 mod inspect;
 mod loss;
+mod probe;
+mod probing;
 mod ranges;
 mod selected;
+mod timing;
+mod wake_check;
 
 use std::collections::BTreeMap;
 
@@ -20,11 +25,11 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::plan::{Correction, Leaf, QueryPlan};
 use crate::response::QueryResult;
+pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-pub(crate) use inspect::inspect;
-pub(crate) use ranges::{check_rates, short_range};
 use selected::Selected;
+pub use timing::SampleTimes;
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);

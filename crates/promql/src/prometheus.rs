@@ -1,17 +1,16 @@
-//! The operator's client for one source. It turns queries into readings, and probes a reading before the replica count
-//! changes.
+//! The operator's client for one source. It turns queries into readings, and shares identical requests. Its methods that
+//! probe a reading are in [`checks`](crate::checks).
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use autoscaler_core::{Cause, Evidence, Failure, FailureClass, Quantity, Reading};
+use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, timeout_at};
 
 use crate::back_off::BackOff;
-use crate::checks::{self, Checked, ProbeContext};
 use crate::health::Health;
 use crate::observer::{NoObserver, Observer, Outcome, RequestKind};
 use crate::plan::{PlanError, PlannedQuery};
@@ -21,13 +20,7 @@ use crate::slots::{Queue, Slots};
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
 mod history;
-mod probing;
 mod shared;
-mod timing;
-mod wake_check;
-
-use probing::Probes;
-pub use timing::SampleTimes;
 
 /// The maximum age of a response that is reused by another caller. It is half the shortest evaluation interval, so that
 /// an autoscaler never gets the response of its own previous evaluation. It is also far below any scrape interval.
@@ -44,27 +37,6 @@ const MAX_CACHED_SERIES: usize = 64;
 
 type Fetched = Result<Arc<Indexed>, Failure>;
 
-/// The result of one metric at one evaluation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Measured {
-    /// The result. If it is missing and must not count as 0, this includes the reason.
-    pub checked: Checked,
-    /// Whether the result is +Inf, which the reading does not distinguish from NaN.
-    pub is_infinite: bool,
-    /// With `perPod`, if the result has series only for other pods: one of these, as `namespace/name`.
-    pub other_pod: Option<String>,
-}
-
-impl From<Reading> for Measured {
-    fn from(reading: Reading) -> Self {
-        Self {
-            checked: reading.into(),
-            is_infinite: false,
-            other_pod: None,
-        }
-    }
-}
-
 /// A client for one source and one namespace. Sources share no state, so that a source that hangs does not delay the
 /// others.
 #[derive(Debug)]
@@ -72,7 +44,7 @@ pub struct Prometheus {
     requests: Arc<Requests>,
     responses: Arc<SingleFlight<Fetched>>,
     picked_responses: Arc<SingleFlight<Fetched>>,
-    /// The responses to the probes that read [`checks::HISTORY`].
+    /// The responses to the probes that read [`HISTORY`](crate::checks::HISTORY).
     past_responses: Arc<SingleFlight<Fetched>>,
     /// The queue in which this client's requests wait for a slot.
     queue: Arc<Queue>,
@@ -167,74 +139,16 @@ impl Prometheus {
         }
     }
 
+    pub(crate) fn health(&self) -> &Health {
+        &self.requests.health
+    }
+
     /// Reads a query once, without any check.
     pub async fn read(&self, query: &PlannedQuery, deadline: Instant) -> Reading {
         match self.result(query, None, deadline).await {
             Ok((_, result)) => result.reading,
             Err(reading) => reading,
         }
-    }
-
-    /// Reads a metric. If a missing result should count as 0, also verifies that it really means no load (R4). A
-    /// numeric result is not probed yet.
-    ///
-    /// `pods` are the names of the target's pods, for a metric with `perPod`.
-    pub async fn measure(
-        &self,
-        query: &PlannedQuery,
-        pods: &BTreeSet<&str>,
-        context: &ProbeContext,
-        deadline: Instant,
-    ) -> Measured {
-        let own = own_series(context, pods);
-        let (response, result) = match self.result(query, own, deadline).await {
-            Ok(found) => found,
-            Err(reading) => return reading.into(),
-        };
-        let is_infinite = response.is_infinite(own);
-        // If only other pods have series, the missing result must not count as 0. The labels may be wrong, or the
-        // target's pods may not be scraped.
-        let has_only_others = matches!(result.reading, Reading::Missing { .. })
-            && matches!(&response.value, Value::Vector(series) if !series.is_empty());
-        let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
-        let probes = Probes::new(self, query, context, None, deadline);
-        let checked = checks::after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
-        Measured {
-            checked: probes.with_warnings(checked),
-            is_infinite,
-            other_pod: own
-                .filter(|_| has_only_others)
-                .and_then(|own| response.first_pod(own.labels)),
-        }
-    }
-
-    /// Runs the data checks on a result, before it changes the replica count (R1, R2, R2a).
-    ///
-    /// A result is returned unchanged if it has no number, was probed already, or cannot be probed.
-    pub async fn probe(
-        &self,
-        query: &PlannedQuery,
-        result: QueryResult,
-        context: &ProbeContext,
-        deadline: Instant,
-    ) -> Checked {
-        let Ok(plan) = query.plan() else { return result.into() };
-        let pods: Vec<String> = result.amounts.keys().cloned().collect();
-        let pods = pods.iter().map(String::as_str).collect();
-        let probes = Probes::new(self, query, context, own_series(context, &pods), deadline);
-        let checked = Box::pin(checks::before_change(&probes, plan, result, context)).await;
-        probes.with_warnings(checked)
-    }
-
-    /// Reports a rate in the query that has series, but too few samples for a result (R41).
-    pub async fn check_rates(
-        &self,
-        query: &PlannedQuery,
-        context: &ProbeContext,
-        deadline: Instant,
-    ) -> Result<Option<Cause>, Failure> {
-        let Ok(plan) = query.plan() else { return Ok(None) };
-        checks::check_rates(&Probes::new(self, query, context, None, deadline), plan, context).await
     }
 
     /// Returns the result of a latency query for only the last `period`, if it has a complete one (R40).
@@ -250,22 +164,9 @@ impl Prometheus {
         }
     }
 
-    /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.
-    pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext, deadline: Instant) -> Vec<Cause> {
-        let Ok(plan) = query.plan() else { return Vec::new() };
-        // Use a numeric reading in place of the real one, to get the probes that run before a change.
-        let reading = Reading::Fresh {
-            value: Quantity::ZERO,
-            evidence: Evidence::Unprobed,
-        };
-        let probes = Probes::new(self, query, context, None, deadline);
-        let found = checks::inspect(&probes, plan, &reading, context).await;
-        found.unwrap_or_else(|failure| vec![Cause::ProbeFailed(failure)])
-    }
-
     /// Sends the user's query, and returns the response and its result. If the query fails, the error is the reading to
     /// report.
-    async fn result(
+    pub(crate) async fn result(
         &self,
         query: &PlannedQuery,
         own: Option<OwnSeries<'_>>,
@@ -280,7 +181,7 @@ impl Prometheus {
 
     /// Sends `text`, which is `query` or a corrected form of it. If the metric has a `series` field, returns only the
     /// series that it selects.
-    async fn fetch_picked(
+    pub(crate) async fn fetch_picked(
         &self,
         kind: RequestKind,
         query: &PlannedQuery,
@@ -301,7 +202,12 @@ impl Prometheus {
 
     /// Sends a query with a small result, or waits for an identical request that is in flight. Fails with a timeout at
     /// the deadline.
-    async fn fetch(&self, kind: RequestKind, text: &Arc<str>, deadline: Instant) -> Result<Arc<Answer>, Failure> {
+    pub(crate) async fn fetch(
+        &self,
+        kind: RequestKind,
+        text: &Arc<str>,
+        deadline: Instant,
+    ) -> Result<Arc<Answer>, Failure> {
         self.fetch_sized(kind, text, Size::Small, deadline).await
     }
 
@@ -354,14 +260,6 @@ impl Prometheus {
             .await
             .unwrap_or(Err(Failure::of(FailureClass::Timeout)))
     }
-}
-
-fn own_series<'a>(context: &'a ProbeContext, pods: &'a BTreeSet<&'a str>) -> Option<OwnSeries<'a>> {
-    Some(OwnSeries {
-        labels: context.per_pod.as_ref()?,
-        namespace: &context.namespace,
-        pods,
-    })
 }
 
 /// Returns whether the query's readings start as unprobed or as unprobeable. If the query must not be sent, the error

@@ -6,8 +6,8 @@ use autoscaler_core::cap::Cap;
 use autoscaler_core::{Quantity, Reading};
 use autoscaler_promql::Measured;
 
+use super::data_checks::probe::probe_context;
 use super::observe::Seen;
-use super::probe::probe_context;
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::QueryMetric;
 use crate::context::Context;

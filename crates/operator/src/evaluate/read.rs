@@ -2,17 +2,14 @@
 //! queries wait.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use autoscaler_core::cap::Cap;
-use autoscaler_core::{
-    Cause, Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind, WhenMissing,
-};
+use autoscaler_core::{Details, Failure, FailureClass, Finding, MetricReading, Reading, Replicas, TargetKind};
 use futures::future::{join, join_all};
 
+use super::data_checks::probe::{probe_context, to_reading};
 use super::limiting_query::read_cap;
 use super::observe::Seen;
-use super::probe::{probe_context, to_reading};
 use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec, QueryMetric};
 use crate::context::Context;
@@ -27,31 +24,6 @@ pub(crate) async fn read_all(
 ) -> (Vec<MetricReading>, Details, Option<Reading>) {
     let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen, last_cap)).await;
     (readings, details, cap)
-}
-
-/// Adds a finding for each empty query result that a mistake in the query does not explain. `had_value` lists the
-/// queries that have returned a value.
-pub(crate) fn explain_empty_results(seen: &mut Seen, had_value: &mut Vec<Arc<str>>) {
-    had_value.retain(|text| seen.spec.queries().any(|metric| metric.query.text() == &**text));
-    let observed = &seen.observation;
-    let is_starting = observed.replicas > Replicas::ZERO && observed.ready == Some(Replicas::ZERO);
-    for (metric, read) in seen.spec.metrics.iter().zip(&observed.readings) {
-        let Some(metric) = metric.as_query().filter(|metric| metric.may_wake()) else {
-            continue;
-        };
-        let text = metric.query.shared_text();
-        let holds = metric.checks.when_missing.unwrap_or_default() == WhenMissing::Hold;
-        let cause = match read.reading {
-            Reading::Missing { .. } if holds && had_value.contains(&text) => Cause::SeriesEnded,
-            Reading::Missing { .. } if holds && is_starting => Cause::NoReadyPod,
-            Reading::Fresh { .. } if !had_value.contains(&text) => {
-                had_value.push(text);
-                continue;
-            }
-            _ => continue,
-        };
-        seen.details.findings.push(Finding::new(&read.name, cause));
-    }
 }
 
 /// Reads all metrics, and adds the pods' resource requests for `Utilization` targets.

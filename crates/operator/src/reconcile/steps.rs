@@ -6,13 +6,14 @@ use super::members::poll_members_while;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
+use crate::evaluate::data_checks::empty_rates;
+use crate::evaluate::data_checks::empty_results::explain_empty_results;
+use crate::evaluate::data_checks::probe::probe_metrics;
 use crate::evaluate::decide::{Decided, Plan};
-use crate::evaluate::empty_rates;
 use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::latency;
 use crate::evaluate::observe::{self, Input, Seen};
-use crate::evaluate::probe::probe_metrics;
-use crate::evaluate::read::{explain_empty_results, read_all};
+use crate::evaluate::read::read_all;
 use crate::throttle::Permit;
 
 /// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs

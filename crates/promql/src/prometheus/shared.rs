@@ -17,7 +17,7 @@ use crate::source::Size;
 
 impl Prometheus {
     /// Returns the whole response to a shared query or to one of its probes, before any series is selected from it.
-    pub(super) async fn fetch_shared(
+    pub(crate) async fn fetch_shared(
         &self,
         kind: RequestKind,
         query: &PlannedQuery,

@@ -8,13 +8,13 @@ use autoscaler_core::{Cause, Finding, Quantity, Reading};
 use autoscaler_promql::QueryPlan;
 use futures::future::join_all;
 
-use super::decide::Decided;
-use super::observe::Seen;
 use super::probe::probe_context;
-use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::QueryMetric;
 use crate::autoscaler::{Autoscaler, CheckedResult, ResultKind};
 use crate::context::Context;
+use crate::evaluate::decide::Decided;
+use crate::evaluate::observe::Seen;
+use crate::evaluate::query_deadline::QueryDeadline;
 
 /// The outcome of the check of one query.
 pub(crate) struct RateCheck {

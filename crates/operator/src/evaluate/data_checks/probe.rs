@@ -7,11 +7,11 @@ use autoscaler_promql::{Checked, PodNames, ProbeContext, QueryResult, Workload};
 use futures::future::{join, join_all};
 use tokio::time::Instant;
 
-use super::decide::{Decided, Probed};
-use super::observe::Seen;
-use super::query_deadline::QueryDeadline;
 use crate::autoscaler::spec::{CompiledMetric, QueryMetric};
 use crate::context::Context;
+use crate::evaluate::decide::{Decided, Probed};
+use crate::evaluate::observe::Seen;
+use crate::evaluate::query_deadline::QueryDeadline;
 use crate::workload::pods::TargetPod;
 use crate::workload::scale_target::Shape;
 
@@ -63,7 +63,7 @@ async fn probe(
 }
 
 /// Converts the checked result of a query to the types that a decision takes.
-pub(super) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
+pub(crate) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
     let since = seen.now.saturating_sub(metric.query.spans()).unwrap_or(seen.now);
     let samples = checked
         .amounts
@@ -82,7 +82,7 @@ pub(super) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) ->
 }
 
 /// Returns the settings of a metric's data checks, with the target's pod names and replicas added.
-pub(super) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History) -> ProbeContext {
+pub(crate) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History) -> ProbeContext {
     let (observed, look_back) = (&seen.observation, metric.query.look_back());
     ProbeContext {
         namespace: seen.namespace.clone(),

@@ -8,13 +8,14 @@ use futures::future::try_join_all;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
-use super::Prometheus;
-use crate::checks::facts::ScrapeTarget;
-use crate::checks::{HISTORY, short_range};
+use super::HISTORY;
+use super::facts::ScrapeTarget;
+use super::probe::{Probe, Row, Rows, matchers, row, scrape_intervals};
+use super::ranges::short_range;
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
 use crate::pod_names::PodNames;
-use crate::probe::{Probe, Row, Rows, matchers, row, scrape_intervals};
+use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
 

@@ -9,12 +9,12 @@ use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::Prometheus;
-use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use crate::checks::{Checked, HISTORY, ProbeContext, Store};
+use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
+use super::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
+use super::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
-use crate::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
+use crate::prometheus::Prometheus;
 use crate::response::{Answer, OwnSeries, Pick, QueryResult, Value};
 
 /// The period that a new probe reads to complete a reused response: that response's maximum age, plus five minutes for
@@ -296,7 +296,7 @@ impl Store for Probes<'_> {
     }
 
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {
-        let health = &self.prometheus.requests.health;
+        let health = self.prometheus.health();
         health.has_responded_for(look_back, Instant::now())
     }
 

@@ -7,10 +7,10 @@ use autoscaler_core::probe::is_fill_looked_at;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
-use super::Prometheus;
+use super::probe::{Rows, row};
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlannedQuery};
-use crate::probe::{Rows, row};
+use crate::prometheus::Prometheus;
 
 /// The largest difference at which two sample times count as equal, in milliseconds. A scrape can start slightly late.
 const JITTER: i64 = 100;

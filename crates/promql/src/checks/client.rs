@@ -1,0 +1,120 @@
+//! The methods of [`Prometheus`] that run the data checks on a query.
+
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Cause, Evidence, Failure, Quantity, Reading};
+use tokio::time::Instant;
+
+use super::inspect::inspect;
+use super::probing::Probes;
+use super::ranges::check_rates;
+use super::{Checked, ProbeContext, after_query, before_change};
+use crate::plan::PlannedQuery;
+use crate::prometheus::Prometheus;
+use crate::response::{OwnSeries, QueryResult, Value};
+
+/// The result of one metric at one evaluation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Measured {
+    /// The result. If it is missing and must not count as 0, this includes the reason.
+    pub checked: Checked,
+    /// Whether the result is +Inf, which the reading does not distinguish from NaN.
+    pub is_infinite: bool,
+    /// With `perPod`, if the result has series only for other pods: one of these, as `namespace/name`.
+    pub other_pod: Option<String>,
+}
+
+impl From<Reading> for Measured {
+    fn from(reading: Reading) -> Self {
+        Self {
+            checked: reading.into(),
+            is_infinite: false,
+            other_pod: None,
+        }
+    }
+}
+
+impl Prometheus {
+    /// Reads a metric. If a missing result should count as 0, also verifies that it really means no load (R4). A
+    /// numeric result is not probed yet.
+    ///
+    /// `pods` are the names of the target's pods, for a metric with `perPod`.
+    pub async fn measure(
+        &self,
+        query: &PlannedQuery,
+        pods: &BTreeSet<&str>,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Measured {
+        let own = own_series(context, pods);
+        let (response, result) = match self.result(query, own, deadline).await {
+            Ok(found) => found,
+            Err(reading) => return reading.into(),
+        };
+        let is_infinite = response.is_infinite(own);
+        // If only other pods have series, the missing result must not count as 0. The labels may be wrong, or the
+        // target's pods may not be scraped.
+        let has_only_others = matches!(result.reading, Reading::Missing { .. })
+            && matches!(&response.value, Value::Vector(series) if !series.is_empty());
+        let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
+        let probes = Probes::new(self, query, context, None, deadline);
+        let checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
+        Measured {
+            checked: probes.with_warnings(checked),
+            is_infinite,
+            other_pod: own
+                .filter(|_| has_only_others)
+                .and_then(|own| response.first_pod(own.labels)),
+        }
+    }
+
+    /// Runs the data checks on a result, before it changes the replica count (R1, R2, R2a).
+    ///
+    /// A result is returned unchanged if it has no number, was probed already, or cannot be probed.
+    pub async fn probe(
+        &self,
+        query: &PlannedQuery,
+        result: QueryResult,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Checked {
+        let Ok(plan) = query.plan() else { return result.into() };
+        let pods: Vec<String> = result.amounts.keys().cloned().collect();
+        let pods = pods.iter().map(String::as_str).collect();
+        let probes = Probes::new(self, query, context, own_series(context, &pods), deadline);
+        let checked = Box::pin(before_change(&probes, plan, result, context)).await;
+        probes.with_warnings(checked)
+    }
+
+    /// Reports a rate in the query that has series, but too few samples for a result (R41).
+    pub async fn check_rates(
+        &self,
+        query: &PlannedQuery,
+        context: &ProbeContext,
+        deadline: Instant,
+    ) -> Result<Option<Cause>, Failure> {
+        let Ok(plan) = query.plan() else { return Ok(None) };
+        check_rates(&Probes::new(self, query, context, None, deadline), plan, context).await
+    }
+
+    /// Runs those data checks that do not depend on a target workload, and returns the problems that they find.
+    pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext, deadline: Instant) -> Vec<Cause> {
+        let Ok(plan) = query.plan() else { return Vec::new() };
+        // Use a numeric reading in place of the real one, to get the probes that run before a change.
+        let reading = Reading::Fresh {
+            value: Quantity::ZERO,
+            evidence: Evidence::Unprobed,
+        };
+        let probes = Probes::new(self, query, context, None, deadline);
+        let found = inspect(&probes, plan, &reading, context).await;
+        found.unwrap_or_else(|failure| vec![Cause::ProbeFailed(failure)])
+    }
+}
+
+fn own_series<'a>(context: &'a ProbeContext, pods: &'a BTreeSet<&'a str>) -> Option<OwnSeries<'a>> {
+    Some(OwnSeries {
+        labels: context.per_pod.as_ref()?,
+        namespace: &context.namespace,
+        pods,
+    })
+}
