@@ -4,6 +4,7 @@
 //! [`MembershipParts`].
 
 pub(crate) mod busy_pods;
+pub(crate) mod data_checks;
 pub(crate) mod latency;
 pub(crate) mod membership;
 pub(crate) mod membership_parts;
@@ -28,6 +29,7 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
 use self::busy_pods::BusyPodsState;
+use self::data_checks::DataChecksState;
 use self::membership::MembershipState;
 use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
@@ -55,10 +57,8 @@ pub(crate) struct Autoscaler {
     pub spec: Result<CompiledSpec, SpecError>,
     /// The history and other state that one evaluation passes to the next.
     pub memory: Memory,
-    /// The queries of the spec that have returned a value.
-    pub had_value: Vec<Arc<str>>,
-    /// The query results whose rates had enough samples at their last check (R41).
-    pub checked_results: Vec<CheckedResult>,
+    /// The state of the data checks.
+    pub data_checks: DataChecksState,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
     /// The forecasts of the metrics, and their range queries in progress.
@@ -79,20 +79,6 @@ pub(crate) struct Autoscaler {
     newest: watch::Receiver<Arc<Snapshot>>,
     correction: Correction,
     latest: Timestamp,
-}
-
-/// A kind of result for which the samples of a query's rates were checked.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct CheckedResult {
-    pub query: Arc<str>,
-    pub kind: ResultKind,
-}
-
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum ResultKind {
-    Empty,
-    Zero,
-    Positive,
 }
 
 impl Autoscaler {
@@ -139,8 +125,7 @@ impl Autoscaler {
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
-            had_value: Vec::new(),
-            checked_results: Vec::new(),
+            data_checks: DataChecksState::default(),
             memory,
             pods: None,
             forecasts: Forecasts::default(),

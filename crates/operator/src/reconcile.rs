@@ -10,7 +10,7 @@ use crate::act::{Effect, act};
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::update_marks;
 use crate::context::Context;
-use crate::evaluate::decide::Plan;
+use crate::evaluate::decide::{Decided, Plan};
 use crate::own_metrics::EvaluationOutcome;
 use crate::report::report;
 
@@ -37,7 +37,10 @@ async fn evaluate(
     }
 
     // 3. Decide, with the HPA's formula, the stabilization windows and the cooldowns (`autoscaler_core::decide_with`).
-    let decided = steps::decide(context, autoscaler, seen, stop).await?;
+    let decided = Decided::new(seen, autoscaler);
+    // Before a change, probe whether the data is recent and complete, and decide again.
+    let decided = steps::check_data(context, autoscaler, decided, stop).await?;
+    let decided = steps::spare_busy_pods(context, autoscaler, decided, stop).await?;
     Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
 }
 

@@ -265,7 +265,11 @@ impl<'a> Worker<'a> {
         };
         // Before a new workload's first samples arrive, a lookup would miss that they are late.
         let awaits_samples = metric.query.plan().is_ok_and(QueryPlan::has_rate)
-            && !self.autoscaler.had_value.contains(&metric.query.shared_text());
+            && !self
+                .autoscaler
+                .data_checks
+                .had_value
+                .contains(&metric.query.shared_text());
         // An autoscaler that looks nothing up still follows the others with its query, to share their request.
         let may_look_up = metric.checks.is_checked
             && metric.checks.per_pod.is_none()

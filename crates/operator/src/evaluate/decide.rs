@@ -2,7 +2,7 @@
 
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Finding, Inputs, MetricPolicy, MetricReading, Reading, explain};
+use autoscaler_core::{Decision, Inputs, MetricPolicy, Reading, explain};
 
 use super::observe::{Blocked, Seen, contended};
 use crate::autoscaler::Autoscaler;
@@ -28,17 +28,6 @@ pub(crate) struct Decided {
     pub free: Option<Box<Decision>>,
     /// The inputs of the decision.
     pub seen: Box<Seen>,
-}
-
-/// The results of the probes of one evaluation.
-#[derive(Debug)]
-pub(crate) struct Probed {
-    /// The reading of every metric.
-    pub readings: Vec<MetricReading>,
-    /// The findings of the data checks.
-    pub findings: Vec<Finding>,
-    /// Whether a query could wake the target from zero replicas. `None` if that was not checked.
-    pub would_wake: Option<bool>,
 }
 
 impl Decided {
@@ -74,15 +63,6 @@ impl Decided {
     /// Returns whether the decision would change the replicas based on readings that have not been probed.
     pub(crate) fn needs_probe(&self) -> bool {
         self.decision.needs_probe || self.free.as_ref().is_some_and(|free| free.needs_probe)
-    }
-
-    /// Returns the inputs of the decision, updated with the results of the probes.
-    pub(crate) fn probed(self, probed: Probed) -> Box<Seen> {
-        let mut seen = self.seen;
-        seen.observation.readings = probed.readings;
-        seen.details.findings.extend(probed.findings);
-        seen.details.would_wake = seen.details.would_wake.or(probed.would_wake);
-        seen
     }
 }
 

@@ -11,7 +11,7 @@ use crate::autoscaler::spec::QueryMetric;
 use crate::context::Context;
 
 /// Returns the latencies that may recommend a scale-up, and whose range is outdated.
-pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a QueryMetric, OutdatedRange)> {
+pub(crate) fn find_outdated(seen: &Seen, memory: &mut Memory) -> Vec<(QueryMetric, OutdatedRange)> {
     let mut outdated = Vec::new();
     let observed = &seen.observation;
     // Without a Ready count, R8 already keeps scale-ups a range apart.
@@ -37,7 +37,7 @@ pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a
                 // A correction for late samples can raise the value.
                 && (value > target.amount() || memory.history.has_late_samples)
             {
-                outdated.push((metric, found));
+                outdated.push((metric.clone(), found));
             } else {
                 state.end_wait();
             }
@@ -47,18 +47,19 @@ pub(crate) fn find_outdated<'a>(seen: &'a Seen, memory: &mut Memory) -> Vec<(&'a
     outdated
 }
 
-/// Returns a finding for each of these latencies, with its result since the last new pod became Ready.
+/// Adds a finding for each of these latencies, with its result since the last new pod became Ready.
 pub(crate) async fn read_recent(
     context: &Context,
-    seen: &Seen,
-    outdated: Vec<(&QueryMetric, OutdatedRange)>,
-) -> Vec<Finding> {
+    mut seen: Box<Seen>,
+    outdated: Vec<(QueryMetric, OutdatedRange)>,
+) -> Box<Seen> {
     let deadline = QueryDeadline::begin(context, seen.spec.interval).deadline;
+    let sources = &seen.sources;
     let mut reads = Vec::new();
     for (metric, OutdatedRange { ready_for, may_step }) in outdated {
         reads.push(async move {
             let mut recent = None;
-            if let (Some(period), Ok(prometheus)) = (ready_for, seen.sources.client(&metric.source)) {
+            if let (Some(period), Ok(prometheus)) = (ready_for, sources.client(&metric.source)) {
                 recent = prometheus
                     .recent_latency(&metric.query, period.unsigned_abs(), deadline)
                     .await;
@@ -66,7 +67,9 @@ pub(crate) async fn read_recent(
             Finding::new(&metric.name, Cause::OutdatedLatency { recent, may_step })
         });
     }
-    join_all(reads).await
+    let findings = join_all(reads).await;
+    seen.details.findings.extend(findings);
+    seen
 }
 
 /// Records which latencies have evidence, so that their timers allow no step without it.

@@ -99,17 +99,6 @@ pub(crate) struct Seen {
     pub now: Timestamp,
 }
 
-impl Seen {
-    /// Updates the replica count and the time if a membership operation scaled the target while a query was running.
-    /// Otherwise the decision would attribute that change to another writer.
-    pub(crate) fn resized(mut self: Box<Self>, resized: Option<(Replicas, Timestamp)>) -> Box<Self> {
-        if let Some((replicas, now)) = resized {
-            (self.target.replicas, self.observation.replicas, self.now) = (Some(replicas), replicas, now);
-        }
-        self
-    }
-}
-
 /// The reason why an evaluation cannot make a decision.
 #[derive(Debug, Clone)]
 pub(crate) struct Blocked {

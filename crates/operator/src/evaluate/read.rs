@@ -17,13 +17,12 @@ use crate::metrics_api::{ApiMetric, Scope, When};
 use crate::workload::pods::TargetPod;
 
 /// Reads all metrics and the query of `maxReplicasFrom` concurrently.
-pub(crate) async fn read_all(
-    context: &Context,
-    seen: &Seen,
-    last_cap: Option<Cap>,
-) -> (Vec<MetricReading>, Details, Option<Reading>) {
-    let ((readings, details), cap) = join(read_metrics(context, seen), read_cap(context, seen, last_cap)).await;
-    (readings, details, cap)
+pub(crate) async fn read_all(context: &Context, mut seen: Box<Seen>, last_cap: Option<Cap>) -> Box<Seen> {
+    let ((readings, details), cap) = join(read_metrics(context, &seen), read_cap(context, &seen, last_cap)).await;
+    seen.observation.readings = readings;
+    seen.details = details;
+    seen.cap_reading = cap;
+    seen
 }
 
 /// Reads all metrics, and adds the pods' resource requests for `Utilization` targets.

@@ -1,5 +1,7 @@
 //! The steps of an evaluation up to its decision. A result of `None` means that leadership has ended.
 
+use std::pin::Pin;
+
 use tokio_util::sync::CancellationToken;
 
 use super::members::poll_members_while;
@@ -64,17 +66,15 @@ pub(super) async fn observe(
 pub(super) async fn read(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    mut seen: Box<Seen>,
+    seen: Box<Seen>,
     stop: &CancellationToken,
 ) -> Option<Box<Seen>> {
-    let read = Box::pin(read_all(context, &seen, autoscaler.memory.cap));
-    let (read, resized) = poll_members_while(context, autoscaler, stop, read).await?;
-    (seen.observation.readings, seen.details, seen.cap_reading) = read;
-    explain_empty_results(&mut seen, &mut autoscaler.had_value);
+    let read = Box::pin(read_all(context, seen, autoscaler.memory.cap));
+    let mut seen = wait_for(context, autoscaler, stop, read).await?;
+    explain_empty_results(&mut seen, &mut autoscaler.data_checks.had_value);
     if seen.conflict.is_some() {
         return Some(seen);
     }
-    let mut seen = seen.resized(resized);
     fetch_histories(&seen, &mut autoscaler.forecasts);
 
     let found = seen.observation.replicas;
@@ -84,42 +84,64 @@ pub(super) async fn read(
 
     let outdated = latency::find_outdated(&seen, &mut autoscaler.memory);
     if !outdated.is_empty() {
-        let read = Box::pin(latency::read_recent(context, &seen, outdated));
-        let (findings, resized) = poll_members_while(context, autoscaler, stop, read).await?;
-        latency::record_evidence(&findings, &mut autoscaler.memory);
-        seen.details.findings.extend(findings);
-        seen = seen.resized(resized);
+        let read = Box::pin(latency::read_recent(context, seen, outdated));
+        seen = wait_for(context, autoscaler, stop, read).await?;
+        latency::record_evidence(&seen.details.findings, &mut autoscaler.memory);
     }
     Some(seen)
 }
 
-/// Decides, and decides again after each step that only some decisions need: the check of empty rates, the probes, and
-/// the query for busy pods.
-pub(super) async fn decide(
+/// Runs the data checks that a decision needs, and decides again on their results. A steady target needs none.
+pub(super) async fn check_data(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    seen: Box<Seen>,
+    mut decided: Decided,
     stop: &CancellationToken,
 ) -> Option<Decided> {
-    let mut decided = Decided::new(seen, autoscaler);
-    let due = empty_rates::find_due(&decided, &mut autoscaler.checked_results);
+    let due = empty_rates::find_due(&decided, &mut autoscaler.data_checks.checked_results);
     if !due.is_empty() {
-        let check = Box::pin(empty_rates::check(context, &decided, due));
-        let (checks, resized) = poll_members_while(context, autoscaler, stop, check).await?;
-        let mut seen = decided.seen.resized(resized);
-        empty_rates::apply(checks, &mut seen, autoscaler);
+        let mut outcomes = Vec::new();
+        let check = Box::pin(empty_rates::check(context, decided, due, &mut outcomes));
+        let mut seen = wait_for(context, autoscaler, stop, check).await?;
+        empty_rates::apply(outcomes, &mut seen, autoscaler);
         decided = Decided::new(seen, autoscaler);
     }
     if decided.needs_probe() {
-        let probe = Box::pin(probe_metrics(context, &decided));
-        let (probed, resized) = poll_members_while(context, autoscaler, stop, probe).await?;
-        let seen = decided.probed(probed).resized(resized);
-        decided = Decided::new(seen, autoscaler);
-    }
-    if let Some(spec) = decided.seen.spec.busy_pods.clone() {
-        let seen = Box::pin(add_busy_pods(context, autoscaler, decided, &spec));
-        let seen = stop.run_until_cancelled(seen).await?;
+        let probe = Box::pin(probe_metrics(context, decided));
+        let seen = wait_for(context, autoscaler, stop, probe).await?;
         decided = Decided::new(seen, autoscaler);
     }
     Some(decided)
+}
+
+/// With `spec.busyPods`, queries which pods are busy, and decides again.
+pub(super) async fn spare_busy_pods(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    decided: Decided,
+    stop: &CancellationToken,
+) -> Option<Decided> {
+    let Some(spec) = decided.seen.spec.busy_pods.clone() else {
+        return Some(decided);
+    };
+    let seen = Box::pin(add_busy_pods(context, autoscaler, decided, &spec));
+    let seen = stop.run_until_cancelled(seen).await?;
+    Some(Decided::new(seen, autoscaler))
+}
+
+/// Waits for queries while membership checks go on. If an operation scales the target meanwhile, updates the replica count,
+/// so that the decision does not attribute the change to another writer.
+async fn wait_for(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    stop: &CancellationToken,
+    queries: Pin<Box<impl Future<Output = Box<Seen>>>>,
+) -> Option<Box<Seen>> {
+    let (mut seen, resized) = poll_members_while(context, autoscaler, stop, queries).await?;
+    if let Some((replicas, now)) = resized {
+        seen.target.replicas = Some(replicas);
+        seen.observation.replicas = replicas;
+        seen.now = now;
+    }
+    Some(seen)
 }

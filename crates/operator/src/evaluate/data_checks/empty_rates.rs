@@ -9,8 +9,9 @@ use autoscaler_promql::QueryPlan;
 use futures::future::join_all;
 
 use super::probe::probe_context;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::data_checks::{CheckedResult, ResultKind};
 use crate::autoscaler::spec::QueryMetric;
-use crate::autoscaler::{Autoscaler, CheckedResult, ResultKind};
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Seen;
@@ -24,10 +25,7 @@ pub(crate) struct RateCheck {
 }
 
 /// Returns the queries to check. Keeps in `checked` only the results that need no new check.
-pub(crate) fn find_due<'a>(
-    decided: &'a Decided,
-    checked: &mut Vec<CheckedResult>,
-) -> Vec<(&'a QueryMetric, CheckedResult)> {
+pub(crate) fn find_due(decided: &Decided, checked: &mut Vec<CheckedResult>) -> Vec<(QueryMetric, CheckedResult)> {
     let Decided { decision, seen, .. } = decided;
     let may_change = decided.needs_probe() || decision.change().is_some();
     let is_scaling_up = may_change && decision.merged().is_some_and(|(_, wanted)| wanted > decision.current);
@@ -35,7 +33,7 @@ pub(crate) fn find_due<'a>(
 
     let known = std::mem::take(checked);
     let mut due = Vec::new();
-    let mut add = |metric: &'a QueryMetric, reading: &Reading, must_repeat: bool| {
+    let mut add = |metric: &QueryMetric, reading: &Reading, must_repeat: bool| {
         if !metric.checks.is_checked || !metric.query.plan().is_ok_and(QueryPlan::has_rate) {
             return;
         }
@@ -50,7 +48,7 @@ pub(crate) fn find_due<'a>(
         if known.contains(&result) && !must_repeat {
             checked.push(result);
         } else if !is_scaling_up {
-            due.push((metric, result));
+            due.push((metric.clone(), result));
         }
     };
     for (metric, read) in seen.spec.metrics.iter().zip(&seen.observation.readings) {
@@ -79,12 +77,13 @@ const fn is_empty(reading: &Reading) -> bool {
     matches!(reading, Reading::Missing { .. } | Reading::NotANumber { .. })
 }
 
-/// Probes the rates of these queries.
+/// Probes the rates of these queries, and adds to `outcomes`. Returns the inputs of the decision.
 pub(crate) async fn check(
     context: &Context,
-    decided: &Decided,
-    due: Vec<(&QueryMetric, CheckedResult)>,
-) -> Vec<RateCheck> {
+    decided: Decided,
+    due: Vec<(QueryMetric, CheckedResult)>,
+    outcomes: &mut Vec<RateCheck>,
+) -> Box<Seen> {
     let Decided { decision, seen, .. } = decided;
     let timeout = QueryDeadline::begin(context, seen.spec.interval);
     let mut checks = Vec::new();
@@ -92,7 +91,7 @@ pub(crate) async fn check(
         let Ok(prometheus) = seen.sources.client(&metric.source) else {
             continue;
         };
-        let settings = probe_context(seen, metric, &decision.history);
+        let settings = probe_context(&seen, &metric, &decision.history);
         checks.push(async move {
             let found = prometheus.check_rates(&metric.query, &settings, timeout.deadline).await;
             let mut found = found.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)));
@@ -106,7 +105,8 @@ pub(crate) async fn check(
             }
         });
     }
-    join_all(checks).await
+    outcomes.extend(join_all(checks).await);
+    seen
 }
 
 /// Adds what the checks have found to the inputs of the next decision.
@@ -119,7 +119,7 @@ pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Au
             Some(cause @ Cause::ProbeFailed(_)) if is_empty && !is_cap => findings.push(Finding::new(metric, cause)),
             // The next evaluation tries again.
             Some(Cause::ProbeFailed(_)) => {}
-            None => autoscaler.checked_results.push(result),
+            None => autoscaler.data_checks.checked_results.push(result),
             // A cap that can never see the load would block every scale-up.
             Some(cause @ Cause::ShortRange { .. }) if is_cap => {
                 seen.cap_reading = Some(Reading::Missing { source_proven: false });

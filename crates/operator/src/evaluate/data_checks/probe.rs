@@ -9,15 +9,16 @@ use tokio::time::Instant;
 
 use crate::autoscaler::spec::{CompiledMetric, QueryMetric};
 use crate::context::Context;
-use crate::evaluate::decide::{Decided, Probed};
+use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Seen;
 use crate::evaluate::query_deadline::QueryDeadline;
 use crate::workload::pods::TargetPod;
 use crate::workload::scale_target::Shape;
 
-/// Probes every query whose result has not been probed, and checks whether the target could wake.
-pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probed {
-    let Decided { seen, decision, .. } = decided;
+/// Probes every query whose result has not been probed, and checks whether the target could wake. Returns the inputs of
+/// the next decision.
+pub(crate) async fn probe_metrics(context: &Context, decided: Decided) -> Box<Seen> {
+    let Decided { seen, decision, .. } = &decided;
     let timeout = QueryDeadline::begin(context, seen.spec.interval);
     let metrics = seen.spec.metrics.iter().zip(&seen.observation.readings);
     let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, timeout));
@@ -25,11 +26,11 @@ pub(crate) async fn probe_metrics(context: &Context, decided: &Decided) -> Probe
         join(join_all(probes), would_wake(seen, decision, timeout.deadline)).await;
     let (readings, found): (_, Vec<_>) = results.into_iter().unzip();
     findings.extend(found.into_iter().flatten());
-    Probed {
-        readings,
-        findings,
-        would_wake,
-    }
+    let mut seen = decided.seen;
+    seen.observation.readings = readings;
+    seen.details.findings.extend(findings);
+    seen.details.would_wake = seen.details.would_wake.or(would_wake);
+    seen
 }
 
 async fn probe(
