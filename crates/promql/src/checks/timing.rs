@@ -1,4 +1,4 @@
-//! Finds out at which times a query's samples are written (R37).
+//! Finds out at which times a query's samples are written (R37). `probe/snapshots` shows the PromQL.
 
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ impl Prometheus {
 }
 
 /// Returns the PromQL for [`Prometheus::sample_times`]. It ignores selectors with an offset, which read old samples.
-fn text(query: &PlannedQuery, interval: SignedDuration) -> String {
+pub(super) fn text(query: &PlannedQuery, interval: SignedDuration) -> String {
     let leaves = query.plan().into_iter().flat_map(|plan| &plan.leaves);
     let leaves: Vec<Leaf> = leaves.filter(|leaf| leaf.offset.is_zero()).map(Leaf::alone).collect();
     let times = |aggregation, leaf: &Leaf, ago| format!("{aggregation}({})", leaf.function_of("timestamp", ago));

@@ -3,8 +3,8 @@
 use autoscaler_core::FailureClass;
 
 use super::*;
-use crate::checks::{HISTORY, ProbeContext};
-use crate::plan::QueryPlan;
+use crate::checks::{HISTORY, ProbeContext, timing};
+use crate::plan::{Adjustment, Correction, QueryPlan};
 use crate::pod_names::PodNames;
 use crate::response::{Value, parse};
 
@@ -28,6 +28,62 @@ fn response(rows: &[(&str, &str)]) -> Answer {
     let rows = rows.iter().map(row).collect::<Vec<_>>().join(",");
     let body = format!(r#"{{"status":"success","data":{{"resultType":"vector","result":[{rows}]}}}}"#);
     parse(200, body.as_bytes()).unwrap()
+}
+
+#[test]
+fn probes_of_the_readmes_query() {
+    let query = r#"sum(rate(http_requests_total{namespace="default", app="web"}[2m]))"#;
+    assert!(include_str!("../../../../../README.md").contains(query));
+    let query = PlannedQuery::new(query, None);
+    let plan = query.plan().unwrap();
+    let context = ProbeContext {
+        namespace: "default".to_owned(),
+        pod_names: Some(PodNames::for_deployment("web")),
+        ..ProbeContext::new(LOOKBACK_DELTA)
+    };
+    let (leaf, own_pods) = (&plan.leaves[0], OwnPods::new(&context));
+    let probe = Probe {
+        leaf,
+        look_back: plan.look_back,
+        own_pods: own_pods.as_ref(),
+        group: None,
+    };
+    let down = ScrapeTarget {
+        job: "web".to_owned(),
+        instance: "10.0.0.1:8080".to_owned(),
+    };
+    let of_down = Probe::matchers_for(&[down.clone()].into());
+    let late = Correction {
+        selectors: vec![Adjustment {
+            leaf,
+            delay: SignedDuration::from_secs(30),
+            living_within: None,
+        }],
+        ago: NOW,
+        fades_rates: false,
+    };
+    let probes = [
+        ("current", probe.current_text()),
+        ("range", probe.range_text()),
+        ("current, if a scrape target is down", probe.has_series_text(&of_down)),
+        ("the same, 6 h", probe.had_series_text(&of_down, HISTORY)),
+        ("current, if the result is empty, 6 h", probe.ended_text(HISTORY)),
+        ("past_pods, 6 h", probe.past_pods_text(HISTORY).unwrap()),
+        ("scrapes", probe.scrapes_text().unwrap()),
+        ("scrapes, 6 h", probe.known_scrapes_text(HISTORY).unwrap()),
+        ("last_sample, 6 h", probe.last_sample_text(&down, HISTORY)),
+        ("resumed", probe.resumed_text().unwrap()),
+        ("is_steady", probe.steady_text()),
+        ("series_with_rate", probe.with_rate_text().unwrap()),
+        ("without_rate", probe.without_rate_text().unwrap()),
+        (
+            "corrected, for samples that are 30 s late",
+            query.corrected(&late).unwrap(),
+        ),
+        ("timing", timing::text(&query, SignedDuration::from_secs(15))),
+    ];
+    let sections = probes.map(|(name, text)| format!("# {name}\n{}", text.replace(" or label_", "\nor label_")));
+    insta::assert_snapshot!(sections.join("\n\n"));
 }
 
 #[test]
