@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_api::status::without_members;
-use autoscaler_api::{MetricAutoscalerStatus, SpecError};
+use autoscaler_api::{MetricAutoscalerStatus, SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
 use jiff::{SignedDuration, Timestamp};
@@ -85,12 +85,13 @@ impl Autoscaler {
     /// Builds the state from the object and its stored status. `epoch` is the number of the leader's term.
     pub(crate) fn resume(
         mut newest: watch::Receiver<Arc<Snapshot>>,
-        status: &MetricAutoscalerStatus,
+        whole: &v1beta1::Status,
         min_interval: Duration,
         continuity: Continuity,
         epoch: u64,
         clock: &Clock,
     ) -> Self {
+        let status = &whole.base;
         let snapshot = newest.borrow_and_update().clone();
         let spec = compile(&snapshot, min_interval);
         let allowed = skew_allowed(&spec);
@@ -120,8 +121,6 @@ impl Autoscaler {
         if continuity == Continuity::Broken {
             memory.unconfirmed = unfinished(&membership, status, now);
         }
-        let mut stored = StoredStatus::new(status, snapshot.resource_version.clone(), owed);
-        stored.rebalance.clone_from(&snapshot.rebalance);
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
@@ -131,7 +130,7 @@ impl Autoscaler {
             forecasts: Forecasts::default(),
             membership,
             rebalance: RebalanceState::from_status(status, now),
-            status: stored,
+            status: StoredStatus::new(whole, snapshot.resource_version.clone(), owed),
             events: annotation_warning(&snapshot, now).into_iter().collect(),
             queue_entry: QueueEntry::default(),
             min_interval,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_SUMMARY;
-use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status, v1beta1};
+use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
@@ -139,10 +139,8 @@ async fn apply(
     stored: &StoredStatus,
     next: &Status,
 ) -> Result<String, CallError> {
-    let mut whole = v1beta1::Status::from(next.clone());
-    whole.effective_mode = stored.mode;
+    let mut whole = stored.whole(next);
     whole.operator_lease = Some(context.settings.lease.clone());
-    whole.rebalance = stored.rebalance.as_deref().cloned();
     match patch(context, snapshot, stored, json!(whole)).await {
         // Scaling needs none of these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {

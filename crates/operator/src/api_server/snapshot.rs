@@ -3,7 +3,7 @@
 mod requests;
 mod spec;
 
-use autoscaler_api::{MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
+use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
@@ -39,13 +39,7 @@ pub(crate) struct Snapshot {
     pub reference: Option<ScaleTargetRef>,
     /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
-    /// The stored `status.effectiveMode`.
-    pub effective_mode: Option<Mode>,
-    /// The stored `status.operatorLease`.
-    pub operator_lease: Option<String>,
-    /// The stored `status.rebalance`.
-    pub rebalance: Option<Box<v1beta1::RebalanceStatus>>,
-    status: Option<Box<MetricAutoscalerStatus>>,
+    status: Option<Box<v1beta1::Status>>,
 }
 
 /// The namespace and name of an autoscaler.
@@ -61,11 +55,7 @@ impl Snapshot {
     /// which does not happen with a real API server.
     pub(crate) fn from_object(object: &DynamicObject) -> Option<Self> {
         let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
-        let status = &object.data["status"];
         Some(Self {
-            effective_mode: serde_json::from_value(status["effectiveMode"].clone()).ok(),
-            operator_lease: status["operatorLease"].as_str().map(str::to_owned),
-            rebalance: serde_json::from_value(status["rebalance"].clone()).ok(),
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
@@ -80,7 +70,9 @@ impl Snapshot {
             parsed: parsed.spec.map(|spec| CachedSpec::new(spec, &object.data["spec"])),
             reference: parsed.reference,
             is_status_lost: parsed.status_error.is_some(),
-            status: parsed.status.map(Box::new),
+            status: parsed
+                .status
+                .map(|base| Box::new(whole_status(base, &object.data["status"]))),
         })
     }
 
@@ -118,13 +110,22 @@ impl Snapshot {
 
     /// Returns the stored status.
     pub(crate) fn status(&self) -> Option<&MetricAutoscalerStatus> {
-        self.status.as_deref()
+        self.status.as_ref().map(|status| &status.base)
     }
 
     /// Removes and returns the stored status. A worker keeps its own copy, so its snapshot needs none.
-    pub(crate) fn take_status(&mut self) -> MetricAutoscalerStatus {
+    pub(crate) fn take_status(&mut self) -> v1beta1::Status {
         *self.status.take().unwrap_or_default()
     }
+}
+
+/// Adds the fields that the lenient parser does not return. Each is parsed alone, so that a malformed one costs no other.
+fn whole_status(base: MetricAutoscalerStatus, stored: &serde_json::Value) -> v1beta1::Status {
+    let mut status = v1beta1::Status::from(base);
+    status.effective_mode = serde_json::from_value(stored["effectiveMode"].clone()).ok();
+    status.operator_lease = stored["operatorLease"].as_str().map(str::to_owned);
+    status.rebalance = serde_json::from_value(stored["rebalance"].clone()).ok();
+    status
 }
 
 /// Returns the API version in which the operator writes to this autoscaler. It matches the version that the user

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
-use autoscaler_api::v1beta1::RebalanceStatus;
+use autoscaler_api::v1beta1::{self, RebalanceStatus};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::Backoff;
 use flate2::Compression;
@@ -138,13 +138,13 @@ pub(crate) enum WriteFailure {
 
 impl StoredStatus {
     /// Starts from a status that the API server holds. `owed` means that a write is already pending.
-    pub(crate) fn new(status: &MetricAutoscalerStatus, resource_version: String, owed: bool) -> Self {
+    pub(crate) fn new(status: &v1beta1::Status, resource_version: String, owed: bool) -> Self {
         Self {
-            mode: None,
-            rebalance: None,
+            mode: status.effective_mode,
+            rebalance: status.rebalance.clone().map(Box::new),
             withheld_since: None,
             reported: None,
-            accepted: PackedStatus::new(status),
+            accepted: PackedStatus::new(&status.base),
             is_gone: false,
             outdated_crd: None,
             unaccepted: None,
@@ -154,6 +154,14 @@ impl StoredStatus {
             refusals: 0,
             not_before: BootTime::default(),
         }
+    }
+
+    /// Returns `base` with the fields that every write adds.
+    pub(crate) fn whole(&self, base: &MetricAutoscalerStatus) -> v1beta1::Status {
+        let mut whole = v1beta1::Status::from(base.clone());
+        whole.effective_mode = self.mode;
+        whole.rebalance = self.rebalance.as_deref().cloned();
+        whole
     }
 
     /// Returns the status that the API server last accepted.
@@ -228,11 +236,9 @@ impl StoredStatus {
             .unwrap_or_else(|| ConditionStates::new(&self.accepted().conditions));
         *self = Self {
             reported: (reported != ConditionStates::new(&status.conditions)).then_some(reported),
-            mode: self.mode,
-            rebalance: self.rebalance.take(),
             withheld_since: self.withheld_since,
             outdated_crd: self.outdated_crd.take(),
-            ..Self::new(status, resource_version, false)
+            ..Self::new(&self.whole(status), resource_version, false)
         };
     }
 
@@ -296,7 +302,7 @@ mod tests {
             history: Some("accepted".to_owned()),
             ..MetricAutoscalerStatus::default()
         };
-        StoredStatus::new(&status, "1".to_owned(), false)
+        StoredStatus::new(&status.into(), "1".to_owned(), false)
     }
 
     #[test]
@@ -379,7 +385,7 @@ mod tests {
 
     #[test]
     fn m15_operation_changed_or_removed_by_another_writer_is_detected() {
-        let mut stored = StoredStatus::new(&with("same", Some("gating")), "1".to_owned(), false);
+        let mut stored = StoredStatus::new(&with("same", Some("gating")).into(), "1".to_owned(), false);
         assert!(stored.is_ours(Some(&with("same", Some("gating")))));
         assert!(!stored.is_ours(Some(&with("same", Some("draining")))));
         assert!(!stored.is_ours(Some(&with("same", None))) && !stored.is_ours(None));

@@ -163,15 +163,13 @@ impl Supervisor {
         let (clock, epoch) = (&self.context.clock, self.context.epoch);
         let uid = snapshot.uid.clone();
         let continuity = self.continuity(&snapshot);
-        let (status, min_interval) = (snapshot.take_status(), self.context.settings.min_interval);
+        let (mut status, min_interval) = (snapshot.take_status(), self.context.settings.min_interval);
         // A status that names another Lease, or none, must be written again.
-        if snapshot.operator_lease.take().as_ref() != Some(&self.context.settings.lease) {
-            snapshot.effective_mode = None;
+        if status.operator_lease.as_ref() != Some(&self.context.settings.lease) {
+            status.effective_mode = None;
         }
-        let mode = snapshot.effective_mode;
         let (newest, receiver) = watch::channel(Arc::new(snapshot));
-        let mut autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
-        autoscaler.status.mode = mode;
+        let autoscaler = Autoscaler::resume(receiver, &status, min_interval, continuity, epoch, clock);
         let (stop, pace) = (self.stop.child_token(), self.progress.begin(key.clone()));
         self.tasks.spawn(worker::run(
             self.context.clone(),
