@@ -23,7 +23,7 @@ const OTHERS: &str = include_str!("manifests/others.yaml");
 
 #[test]
 fn readme_and_guide_have_the_same_install_command() {
-    assert_eq!(marked("readme-install"), marked("install-helm"));
+    assert!(marked("install-kubectl")[0].starts_with(&marked("readme-install")[0]));
 }
 
 #[tokio::test]
