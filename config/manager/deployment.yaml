@@ -5,7 +5,7 @@ metadata:
   namespace: metric-autoscaler
   labels: {app.kubernetes.io/name: metric-autoscaler}
 spec:
-  # One replica is the leader. The standby takes over within seconds.
+  # One replica is the leader. The standby takes over at once after a shutdown, and about 30 s after a crash.
   replicas: 2
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
