@@ -2,8 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
-use acceptance::docs::marked;
+use acceptance::docs::{marked, spec_of};
+use autoscaler_api::v1beta1::Spec;
+use autoscaler_core::Seconds;
+use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
 use crate::shared::{plane, repository};
@@ -127,6 +131,51 @@ async fn api_server_accepts_the_manifests_in_the_guides() {
     }
     kinds.dedup();
     assert_eq!(json!(kinds), json!(["MetricAutoscaler", "RoleBinding"]));
+}
+
+#[test]
+fn commented_manifest_shows_the_defaults() {
+    let commented = spec_of(&marked("common-fields"), "default");
+    let mut plain = spec_of(&marked("readme-autoscaler"), "default");
+    plain.as_object_mut().unwrap().remove("cooldown");
+    let policy = |spec| {
+        serde_json::from_value::<Spec>(spec)
+            .unwrap()
+            .policy(|_| Seconds::ZERO)
+            .unwrap()
+    };
+    assert_eq!(policy(commented), policy(plain));
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn commented_manifest_scales_is_described_as_in_the_guide_and_falls_back() {
+    let series = r#"http_requests_total{namespace="default",app="web"}"#;
+    let (length, step) = (Duration::from_mins(30), Duration::from_secs(15));
+    let options = PrometheusOptions::default().with_history(series, length, step, |age| 145.0 * age.as_secs_f64());
+    let env = TestEnv::with_prometheus("common-fields", options).await;
+    env.workload("Deployment", "web", 1).await;
+    let _operator = env.operator().await;
+    env.typed("apply -f -", &marked("common-fields")[0]).await.unwrap();
+    env.wait_summary_mentions("web", &["holding at 3"]).await;
+    let described = env.shell("kubectl describe mas web").await;
+    let fields = |text: &str| -> Vec<String> {
+        let names = text.lines().filter_map(|line| Some(line.split_once(':')?.0));
+        names
+            .filter(|name| !name.contains(char::is_numeric))
+            .map(str::to_owned)
+            .collect()
+    };
+    assert_eq!(
+        fields(&described),
+        fields(&marked("complete-describe")[0]),
+        "{described}"
+    );
+
+    env.edit("web", json!({"spec": spec_of(&marked("fallback"), "default")}))
+        .await;
+    env.proxy.refuse();
+    env.wait_wanted("Deployment", "web", 6).await;
 }
 
 #[tokio::test]
