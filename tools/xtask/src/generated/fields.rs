@@ -220,13 +220,26 @@ fn write(text: &mut String, section: &Section<'_>, sections: &[Section<'_>]) -> 
         "| field | type | required or default | bounds | description |\n|---|---|---|---|---|"
     )?;
     for (name, field) in properties {
+        let mut description = field["description"].as_str().unwrap_or_default();
+        // The field's own section has the whole description.
+        if sections.iter().any(|section| section.description == description)
+            && let Some(end) = [". ", ".\n"].iter().filter_map(|end| description.find(end)).min()
+        {
+            description = &description[..=end];
+        }
+        // Users do not write a status, so its size limits do not concern them.
+        let bounds = if heading.starts_with("status") && field["enum"].is_null() {
+            Vec::new()
+        } else {
+            bounds(field)
+        };
         writeln!(
             text,
             "| `{name}` | {} | {} | {} | {} |",
             kind(field, sections),
             presence(object, name, field),
-            bounds(field).join("; "),
-            cell(field["description"].as_str().unwrap_or_default()),
+            bounds.join("; "),
+            cell(description),
         )?;
     }
     rules(text, object, properties)
