@@ -98,16 +98,11 @@ impl<'a> Model<'a> {
         if spec != base && !self.has(Difference::CorrectedAndDecided) {
             return base;
         }
-        let (proposed, failing) = self.propose(evaluation, pods);
-        let failing = failing.as_flattened();
+        let (proposed, fresh) = self.propose(evaluation, pods);
         if self.has(Difference::GapsAreRemembered) {
-            let count = match proposed {
-                Proposed::Count { count, .. } => count,
-                Proposed::Nothing(_) => spec,
-            };
-            self.fill_in(failing, count, evaluation.at);
+            self.fill_in(&fresh, evaluation.at);
         }
-        let lasts = self.lasts(failing, evaluation.at);
+        let lasts = self.lasts(&fresh, evaluation.at);
         match proposed {
             Proposed::Nothing(readable) => {
                 if self.has(Difference::GapsAreRemembered) && readable.is_some() {
@@ -115,7 +110,7 @@ impl<'a> Model<'a> {
                 }
                 if self.has(Difference::GapsAreRemembered) && lasts {
                     self.downs.push((spec, evaluation.at));
-                } else if self.has(Difference::GapsAreRemembered) && failing.contains(&true) {
+                } else if self.has(Difference::GapsAreRemembered) && fresh.contains(&None) {
                     self.extend_recommendation(readable, evaluation.at);
                 }
                 base
@@ -137,12 +132,18 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Raises the recommendations of a brief failure in the scale-up window to the first `count` afterwards.
-    fn fill_in(&mut self, failing: &[bool], count: i64, now: Timestamp) {
-        for (since, fails) in self.blocking.iter().zip(failing) {
-            if let (Some(since), false) = (*since, *fails)
+    /// Raises the recommendations of a brief failure in the scale-up window to the metric's first count afterwards.
+    fn fill_in(&mut self, fresh: &[Option<i64>], now: Timestamp) {
+        for (since, count) in self.blocking.iter().zip(fresh) {
+            if let (Some(since), Some(count)) = (*since, *count)
                 && now.duration_since(since) < BRIEF
             {
+                let is_single = now.duration_since(since) < self.policy.interval.duration() * 2;
+                let count = if is_single {
+                    fresh.iter().flatten().fold(count, |most, it| most.max(*it))
+                } else {
+                    count
+                };
                 for (recommended, _) in self.ups.iter_mut().filter(|(_, at)| *at >= since) {
                     *recommended = count.max(*recommended);
                 }
@@ -151,10 +152,10 @@ impl<'a> Model<'a> {
     }
 
     /// Returns whether a metric has blocked scale-down for two minutes.
-    fn lasts(&mut self, failing: &[bool], now: Timestamp) -> bool {
-        self.blocking.resize(failing.len(), None);
-        for (since, fails) in self.blocking.iter_mut().zip(failing) {
-            *since = fails.then(|| since.unwrap_or(now));
+    fn lasts(&mut self, fresh: &[Option<i64>], now: Timestamp) -> bool {
+        self.blocking.resize(fresh.len(), None);
+        for (since, count) in self.blocking.iter_mut().zip(fresh) {
+            *since = count.is_none().then(|| since.unwrap_or(now));
         }
         self.blocking
             .iter()

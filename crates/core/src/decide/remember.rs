@@ -123,7 +123,7 @@ impl Pipeline<'_> {
         wanted
     }
 
-    /// Lets the first recommendation after a brief failure stand in for those during it in the scale-up window (R13).
+    /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).
     /// Otherwise the lower recommendations of the other metrics would restart that window at each failed scrape.
     fn fill_in_missed_readings(&mut self, stored: &History, wanted: Replicas) {
         self.history.no_proposal_since.clear();
@@ -134,11 +134,11 @@ impl Pipeline<'_> {
         for step in &self.trail.metrics {
             let name = &step.metric;
             let before = stored.no_proposal_since.get(name).copied();
-            if step.proposal.is_some() {
+            if let Some(proposal) = step.proposal {
                 self.history.no_proposal_since.insert(name.clone(), None);
-                ended.extend(before.flatten());
+                ended.push((before.flatten(), proposal.replicas));
                 if step.blocks_since().is_none() {
-                    ended.extend(stored.not_fresh_since.get(name).copied());
+                    ended.push((stored.not_fresh_since.get(name).copied(), proposal.replicas));
                 }
             } else if let Some(since) = before {
                 self.history
@@ -149,9 +149,15 @@ impl Pipeline<'_> {
         if stored.failures().eq(self.history.failures()) {
             return;
         }
-        for since in ended {
-            if self.is_brief(since) && self.history.uncertain_since.is_none_or(|resumed| since > resumed) {
-                self.history.growth.raise_from(since, wanted);
+        for (since, proposed) in ended {
+            if let Some(since) = since
+                && self.is_brief(since)
+                && self.history.uncertain_since.is_none_or(|resumed| since > resumed)
+            {
+                // A single failure delays no scale-up. A longer one must not make another metric's spike look lasting.
+                let is_single = self.now.duration_since(since) < self.policy.interval.duration() * 2;
+                let replicas = if is_single { wanted } else { proposed.min(wanted) };
+                self.history.growth.raise_from(since, replicas);
             }
         }
         let first_brief = self.history.failures().filter(|since| self.is_brief(*since)).min();

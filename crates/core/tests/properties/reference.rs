@@ -92,27 +92,32 @@ impl Reference {
         let mut alone = self.history.clone();
         (alone.shrink, alone.growth) = (Runs::default(), Runs::default());
         let decision = decide(policy, seen, &alone, now);
-        // The first recommendation after a failure of less than two minutes stands in for those during it (R13).
-        let mut ended = Vec::new();
+        // The first reading after a failure of less than two minutes stands in for the missed ones (R13).
+        let wanted = decision
+            .history
+            .growth
+            .as_slice()
+            .last()
+            .map_or(Replicas::ZERO, |run| run.min);
         for step in decision.metrics() {
-            if step.proposal.is_none() {
+            let Some(proposal) = step.proposal else {
                 if let Some(since) = self.no_proposal_since.get_mut(&step.metric) {
                     since.get_or_insert(now);
                 }
                 continue;
-            }
-            ended.extend(self.no_proposal_since.insert(step.metric.clone(), None).flatten());
+            };
+            let mut ended = Vec::from_iter(self.no_proposal_since.insert(step.metric.clone(), None).flatten());
             if step.blocks_since().is_none() {
                 ended.extend(alone.not_fresh_since.get(&step.metric).copied());
             }
-        }
-        let since = ended
-            .into_iter()
-            .filter(|since| now.duration_since(*since).as_mins() < 2)
-            .min();
-        if let (Some(since), Some(newest)) = (since, decision.history.growth.as_slice().last()) {
-            for (_, count) in self.growth.iter_mut().filter(|(at, _)| *at >= since) {
-                *count = newest.min.max(*count);
+            for since in ended
+                .into_iter()
+                .filter(|since| now.duration_since(*since).as_mins() < 2)
+            {
+                let is_single = now.duration_since(since) < policy.interval.duration() * 2;
+                for (_, count) in self.growth.iter_mut().filter(|(at, _)| *at >= since) {
+                    *count = (*count).max(if is_single { wanted } else { proposal.replicas });
+                }
             }
         }
         let alone = decision.history;

@@ -44,10 +44,10 @@ impl Fraction {
 }
 
 impl Model<'_> {
-    /// Returns the recommendation, and for each metric whether it has no count, and whether it blocks a scale-down.
-    pub(super) fn propose(&self, evaluation: &Evaluation, pods: &Pods) -> (Proposed, Vec<[bool; 2]>) {
+    /// Returns the recommendation, and two entries for each metric: its count, and the same unless it blocks a scale-down.
+    pub(super) fn propose(&self, evaluation: &Evaluation, pods: &Pods) -> (Proposed, Vec<Option<i64>>) {
         let spec = i64::from(evaluation.spec);
-        let mut failing = Vec::with_capacity(evaluation.samples.len());
+        let mut fresh = Vec::with_capacity(evaluation.samples.len());
         let mut best: Option<i64> = None;
         for sample in &evaluation.samples {
             let load = match *sample {
@@ -60,16 +60,16 @@ impl Model<'_> {
                 Kind::AverageValue => Some(self.by_total(load, spec, i64::from(evaluation.status))),
                 Kind::Pods => self.by_pods(evaluation, pods, spec),
             });
-            failing.push([count.is_none(), count.is_none() || partial]);
+            fresh.extend([count, if partial { None } else { count }]);
             let Some(count) = count else { continue };
             best = Some(best.map_or(count, |best| best.max(count)));
         }
-        let blocked = failing.as_flattened().contains(&true);
+        let blocked = fresh.contains(&None);
         let proposed = match best {
             Some(count) if !blocked || count >= spec => Proposed::Count { count, blocked },
             Some(_) | None => Proposed::Nothing(best),
         };
-        (proposed, failing)
+        (proposed, fresh)
     }
 
     fn by_ratio(&self, load: i64, spec: i64, ready: i64) -> i64 {

@@ -281,6 +281,26 @@ fn r13_only_a_brief_failure_of_the_metric_that_calls_for_more_does_not_delay_the
 }
 
 #[test]
+fn r13_recovery_of_a_low_metric_does_not_let_the_spike_of_another_through() {
+    let mut policy = policy();
+    policy.scale_up.window = Seconds::new(120);
+    policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
+    let mut history = settled(5);
+    for second in (0..=150).step_by(15) {
+        let (load, other) = if second < 105 {
+            ("500", failed())
+        } else {
+            ("900", fresh("10"))
+        };
+        let mut seen = observe(5, fresh(load));
+        seen.readings.push(MetricReading::one("other", other));
+        let decision = decide(&policy, &seen, &history, at(second));
+        assert_eq!(decision.desired.get(), 5);
+        history = decision.history;
+    }
+}
+
+#[test]
 fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
