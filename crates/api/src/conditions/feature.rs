@@ -143,7 +143,7 @@ reasons! {
     NO_CAP = "NoCap", ReplicaCapAvailable, True, "The query's result is empty or +Inf, so no cap applies.",
         "If you expect a cap, check the query's names and labels.";
     CAP_QUERY_FAILED = "CapQueryFailed", ReplicaCapAvailable, False,
-        "The query failed, or its data is stale. The cap causes no scale-down. Without a new result, it ends after five minutes.",
+        "The query failed, or its data is stale or incomplete. The cap causes no scale-down. Without a new result, it ends after five minutes.",
         "Run the query. It must return one number.";
     WAITING_FOR_SCALE_UP = "WaitingForScaleUp", AbleToRebalance, True,
         "The operator moves clients once a scale-up has ended, if the load still needs a new member.", "";

@@ -3,7 +3,7 @@
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_core::cap::Cap;
-use autoscaler_core::{Reading, explain};
+use autoscaler_core::{PartialCause, Reading, explain};
 use jiff::Timestamp;
 
 use super::time;
@@ -38,19 +38,22 @@ fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String)
         (Reading::Fresh { .. }, _) => return (feature::CAP_COMPUTED, "the query of maxReplicasFrom works".to_owned()),
         (Reading::Missing { .. }, _) => return (feature::NO_CAP, "maxReplicasFrom sets no cap".to_owned()),
         // This is usual during a scale-up, while a new pod awaits its first scrape.
-        (Reading::Partial { .. }, _) => {
-            let message = "the cap limits a scale-up, but causes no scale-down while its data is incomplete";
+        (
+            Reading::Partial {
+                cause: PartialCause::FewerPods { .. } | PartialCause::YoungSeries { .. },
+                ..
+            },
+            _,
+        ) => {
+            let message =
+                "the cap limits a scale-up, but causes no scale-down while the data of some pods is incomplete";
             return (feature::CAP_COMPUTED, message.to_owned());
         }
-        (
-            _,
-            Some(Cap {
-                replicas,
-                expires: Some(until),
-                ..
-            }),
-        ) => format!("the last cap of {replicas} stays until {}", explain::time(until)),
-        _ => "no cap applies".to_owned(),
+        (_, Some(cap)) => match cap.expires {
+            Some(until) => format!("the last cap of {} stays until {}", cap.replicas, explain::time(until)),
+            None => format!("the cap of {} causes no scale-down", cap.replicas),
+        },
+        (_, None) => "no cap applies".to_owned(),
     };
     let message = format!(
         "{effect}, because the query of maxReplicasFrom is unusable: {}",
