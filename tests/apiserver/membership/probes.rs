@@ -6,6 +6,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::api::core::v1::Event;
 use kube::api::{Api, ListParams};
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::member_cluster::{MemberCluster, TIMEOUT};
@@ -95,17 +96,19 @@ async fn m24_without_failing_probes_in_the_profile_the_broker_is_killed_and_the_
         .await;
 }
 
+#[rstest]
+#[case::briefly(0)]
+#[case::until_missing_replicas_would_be_reported(125)]
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
-async fn m24_leaver_is_unready_without_a_warning_and_ready_again_after_an_abort() {
+async fn m24_leaver_is_unready_until_an_abort(#[case] seconds: u64) {
     let (case, operator) = start(example()).await;
     let cluster = &case.cluster;
     cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
     case.recommend(1).await;
     eventually_slowly("the broker is unready", TIMEOUT, || async { !cluster.leaver().await.0 }).await;
-    // Missing replicas are reported after two minutes.
     let unready = Instant::now();
-    while unready.elapsed().as_secs() < 125 {
+    while unready.elapsed().as_secs() <= seconds {
         operator.wait_evaluations(5).await;
     }
     let status = cluster.env.status("broker").await;

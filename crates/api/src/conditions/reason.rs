@@ -357,7 +357,7 @@ reasons! {
     /// Every member responds, reports a healthy cluster, and lists exactly the members that have pods.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
     /// The operator has not checked the members yet, or could not read the objects that the check needs. Or a member is
-    /// joining, and the others do not agree yet.
+    /// joining or returning from an aborted leave, and is not agreed on or Ready yet.
     NOT_PROBED = "NotProbed", &[(MembershipHealthy, Unknown), (MembershipStable, Unknown)],
         "See the message. The operator tries again at the next evaluation.";
 

@@ -68,7 +68,8 @@ pub struct FailingProbes {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(min = 1, max = MAX_TEMPLATE)))]
     pub paths: Vec<String>,
-    /// The names or numbers of the container ports on which tcpSocket fails, as strings. Default: none.
+    /// The names or numbers of the container ports that close, as strings. A number also matches in an exec command.
+    /// Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(min = 1, max = 15)))]
     pub ports: Vec<String>,

@@ -3,6 +3,7 @@
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
 
+use super::liveness::member_containers;
 use super::member_check::MemberCheck;
 use crate::autoscaler::membership::MembershipState;
 
@@ -46,15 +47,13 @@ fn has_restarted(operation: &Operation, check: &MemberCheck) -> bool {
     if pod.metadata.uid != operation.member.uid {
         return true;
     }
-    let all = pod
-        .status
-        .as_ref()
-        .and_then(|it| it.container_statuses.as_deref())
-        .unwrap_or_default();
-    let name = check.profile.compiled.spec().member.container.as_ref();
-    let named = all.iter().find(|it| Some(&it.name) == name);
-    let containers = named.map_or(all, std::slice::from_ref);
-    let states = containers.iter().flat_map(|it| [&it.state, &it.last_state]).flatten();
+    let (Some(spec), Some(status)) = (&pod.spec, &pod.status) else {
+        return false;
+    };
+    let own = member_containers(spec, &check.profile.compiled);
+    let all = status.container_statuses.iter().flatten();
+    let containers = all.filter(|it| own.iter().any(|own| own.name == it.name));
+    let states = containers.flat_map(|it| [&it.state, &it.last_state]).flatten();
     let mut exits = states.filter_map(|state| state.terminated.as_ref()?.finished_at.as_ref());
     exits.any(|at| at.0 >= whole_seconds(operation.started))
 }

@@ -25,10 +25,7 @@ impl UnsafeProbe {
     pub(super) fn find(pod: &PodSpec, profile: &Compiled) -> Option<Self> {
         let failing = profile.move_clients()?.failing_probes.as_ref()?;
         let total = i64::from(profile.machine().times.total.get());
-        let name = profile.spec().member.container.as_ref();
-        let named = pod.containers.iter().find(|it| Some(&it.name) == name);
-        let containers = named.map_or(&pod.containers[..], std::slice::from_ref);
-        containers
+        member_containers(pod, profile)
             .iter()
             .find_map(|container| Self::of(container, failing, total))
     }
@@ -44,14 +41,14 @@ impl UnsafeProbe {
         }
         let threshold = total_seconds.max(2 * MARGIN + 4 * period) / period;
         let other_path = match &failing.safe_path {
-            Some(path) => format!("probe {path} instead, or "),
+            Some(path) => format!(", or probe {path} if your version serves it"),
             None => String::new(),
         };
         Some(Self {
             seconds_for_move: restarts_after - MARGIN,
             warning: format!(
                 "the liveness probe on {target} can restart container {} after {restarts_after} s of a leave, so clients \
-                 that cannot be moved by then are disconnected all at once: {other_path}set its failureThreshold to {threshold}",
+                 may be disconnected all at once, and a longer drain can lose data: set its failureThreshold to {threshold}{other_path}",
                 container.name
             ),
         })
@@ -67,10 +64,29 @@ impl UnsafeProbe {
     }
 }
 
+/// Returns the container with the profile's name for it, or else the one with its port, or else all containers.
+pub(super) fn member_containers<'a>(pod: &'a PodSpec, profile: &Compiled) -> &'a [Container] {
+    let member = &profile.spec().member;
+    let has_port = |it: &&Container| it.ports.iter().flatten().any(|port| port.container_port == member.port);
+    let named = pod
+        .containers
+        .iter()
+        .find(|it| Some(&it.name) == member.container.as_ref());
+    match named.or_else(|| pod.containers.iter().find(has_port)) {
+        Some(container) => std::slice::from_ref(container),
+        None => &pod.containers,
+    }
+}
+
+/// Returns the words of an exec probe's command.
+fn words(probe: &Probe) -> impl Iterator<Item = &str> {
+    let arguments = probe.exec.iter().flat_map(|exec| exec.command.iter().flatten());
+    arguments.flat_map(|it| it.split([' ', '\n', '"', '\'', ';', '|', ')', '>']))
+}
+
 fn failing_path(probe: &Probe, failing: &FailingProbes) -> Option<String> {
     let mut paths: Vec<&str> = probe.http_get.iter().filter_map(|http| http.path.as_deref()).collect();
-    let arguments = probe.exec.iter().flat_map(|exec| exec.command.iter().flatten());
-    for word in arguments.flat_map(|it| it.split([' ', '\n', '"', '\'', ';', '|', ')', '>'])) {
+    for word in words(probe) {
         // In a URL, the path follows the port.
         if let Some((_, port_and_path)) = word.rsplit_once(':') {
             paths.extend(port_and_path.split_once('/').map(|(_, path)| path));
@@ -86,6 +102,11 @@ fn bare(path: &str) -> &str {
 }
 
 fn failing_port(probe: &Probe, container: &Container, failing: &FailingProbes) -> Option<String> {
+    for word in words(probe).flat_map(|it| it.split([':', '/'])) {
+        if word.parse::<u16>().is_ok() && failing.ports.iter().any(|port| port == word) {
+            return Some(format!("port {word}"));
+        }
+    }
     let probed = match &probe.tcp_socket.as_ref()?.port {
         IntOrString::Int(number) => number.to_string(),
         IntOrString::String(name) => name.clone(),
@@ -124,11 +145,13 @@ mod tests {
     #[case(json!({"exec": {"command": ["sh", "-c", "curl -f 'http://$IP:8888/health' || exit 1"]}}), true)]
     #[case(json!({"exec": {"command": ["curl", "localhost:8888/health/ping"]}}), false)]
     #[case(json!({"exec": {"command": ["/health"]}}), false)]
+    #[case(json!({"exec": {"command": ["nc", "-z", "localhost", "1883"]}}), true)]
     fn m24_only_a_probe_that_needs_the_mqtt_listeners_is_unsafe(#[case] probe: Value, #[case] is_unsafe: bool) {
         let ports = json!([{"name": "mqtt", "containerPort": 11883}, {"name": "tls", "containerPort": 8883}]);
         let container = json!({"name": "other", "ports": ports, "livenessProbe": probe});
         assert_eq!(find(&json!([container])).is_some(), is_unsafe);
         assert!(find(&json!([container, {"name": "vernemq", "readinessProbe": probe}])).is_none());
+        assert!(find(&json!([container, {"name": "broker", "ports": [{"containerPort": 8888}]}])).is_none());
     }
 
     #[rstest]
@@ -138,6 +161,7 @@ mod tests {
             find(&json!([{"name": "vernemq", "livenessProbe": probe}]))
         };
         let warning = with(3).unwrap().warning;
-        assert!(with(warning.rsplit(' ').next().unwrap().parse().unwrap()).is_none());
+        let advised = warning.rsplit([' ', ',']).find_map(|word| word.parse().ok());
+        assert!(with(advised.unwrap()).is_none());
     }
 }
