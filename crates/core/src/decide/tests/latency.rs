@@ -75,7 +75,7 @@ fn r40_latency_at_most_doubles_the_ready_replicas_while_others_are_unready(
 #[case::missing(None, fresh("400"), None, 4)]
 #[case::evidence_of_relief(Some(8), fresh("400"), Some("50"), 4)]
 #[case::evidence_of_overload(Some(8), fresh("400"), Some("300"), 8)]
-#[case::lost_requests(Some(8), failed(), None, 4)]
+#[case::lost_requests(Some(8), Reading::Missing { source_proven: false }, None, 4)]
 #[case::incomplete_requests(Some(8), fresh("400").warned(), None, 8)]
 #[case::doubled_requests(Some(16), probe::without_ended(fresh("800"), quantity("400"), None), None, 4)]
 fn r40_latency_does_not_wait_under_a_tight_cap(
