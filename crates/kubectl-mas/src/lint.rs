@@ -1,6 +1,7 @@
 //! The `lint` command: finds mistakes in autoscalers, and prints each with its location and a suggested fix.
 
 mod finding;
+mod fix;
 mod patches;
 mod planning;
 mod probes;

@@ -7,6 +7,7 @@ use clap::ValueEnum;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::fix::Fix;
 use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::{field, pointer};
@@ -60,7 +61,7 @@ pub(super) struct Mistake {
     /// The JSON pointer of the wrong field, relative to the object or to a metric.
     place: String,
     message: String,
-    better: Option<String>,
+    better: Option<Fix>,
     /// What must be true for `better` to be right.
     condition: Option<String>,
 }
@@ -107,7 +108,12 @@ impl Mistake {
     }
 
     pub(super) fn better(self, better: impl Into<Option<String>>) -> Self {
-        let better = better.into();
+        let better = better.into().map(Fix::Text);
+        Self { better, ..self }
+    }
+
+    pub(super) fn with_fix(self, fix: Fix) -> Self {
+        let better = Some(fix);
         Self { better, ..self }
     }
 
@@ -129,7 +135,7 @@ impl Mistake {
             rule: self.rule,
             message: self.message,
             severity: self.severity,
-            better: self.better.map(|better| match self.condition {
+            better: self.better.map(Fix::for_metric).map(|better| match self.condition {
                 Some(condition) => format!("only if {condition}: {better}"),
                 None => better,
             }),
@@ -147,7 +153,7 @@ impl Mistake {
             FORMULA.to_owned()
         } else if manifest.kind() == SCALED_OBJECT {
             let index = metric.trigger_in(&manifest.object)?;
-            self.better = self.better.map(|better| for_keda(&better));
+            self.better = self.better.map(|fix| Fix::Text(fix.for_trigger()));
             let field = match self.rule {
                 _ if self.place == QUERY => "metadata/query",
                 Rule::MemoryUnit => "metadata/value",
@@ -160,25 +166,14 @@ impl Mistake {
                     .iter()
                     .any(|version| manifest.object["apiVersion"] == *version)
             {
-                self.better = self.better.map(|better| format!("in autoscaling/v2, {better}"));
+                self.better = self
+                    .better
+                    .map(|fix| Fix::Text(format!("in autoscaling/v2, {}", fix.for_metric())));
             }
 
             format!("/spec/metrics/{}{}", metric.index, self.place)
         };
         Some(self.locate(manifest))
-    }
-}
-
-/// Rewrites a suggested fix in the terms of a KEDA trigger.
-fn for_keda(better: &str) -> String {
-    let target = better
-        .strip_prefix("target: {")
-        .and_then(|target| target.trim_end_matches('}').rsplit(", ").next());
-    match target.and_then(|target| target.split_once(": ")) {
-        Some(("averageUtilization", percent)) => format!("metadata: {{value: \"{percent}\"}}"),
-        Some(("averageValue", load)) => format!("metricType: AverageValue, with the target value {load}"),
-        Some(("value", _)) => "metricType: Value".to_owned(),
-        _ => better.replace("whenMissing: Zero", "ignoreNullValues: \"true\""),
     }
 }
 

@@ -12,6 +12,7 @@ use autoscaler_promql::{PlanError, PlannedQuery, When, label};
 use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
+use super::fix::Fix;
 use super::query::{Facts, too_short};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
@@ -107,15 +108,14 @@ async fn selectors(
 }
 
 fn no_series(absent: Option<String>) -> Mistake {
+    let message = "the query returns no series right now";
     // Suggest `whenMissing: Zero` only if every selector matches some series. Otherwise it would turn a mistyped name
     // into zero load.
-    let better = absent
-        .is_none()
-        .then(|| "if an empty result means no load, set whenMissing: Zero".to_owned());
-    let why =
-        absent.map(|selector| format!(": {selector} has had no series for an hour, so check its name and labels"));
-    let message = format!("the query returns no series right now{}", why.unwrap_or_default());
-    Mistake::new(Rule::NoSeries, QUERY, message).better(better)
+    let Some(selector) = absent else {
+        return Mistake::new(Rule::NoSeries, QUERY, message).with_fix(Fix::ZeroWhenMissing);
+    };
+    let message = format!("{message}: {selector} has had no series for an hour, so check its name and labels");
+    Mistake::new(Rule::NoSeries, QUERY, message)
 }
 
 /// Reports a selector without series whose absence does not hold the replicas. The series may just be idle.

@@ -4,6 +4,7 @@ use autoscaler_core::{Quantity, TargetKind};
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
+use super::fix::Fix;
 use crate::metric::Metric;
 use crate::text::figure;
 use crate::workload::{limit, measured, request, total_request};
@@ -22,16 +23,14 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
     let is_one_number = metric.spec.query().is_none_or(|query| query.per_pod.is_none());
-    // The `target` of an HPA-style metric needs a `type` field, but the `target` of a Prometheus metric has none.
-    let kind = if metric.query.is_some() {
-        ""
-    } else {
-        "type: AverageValue, "
+    let has_type = metric.query.is_none();
+    let new_target = |kind, amount| Fix::Target { kind, amount, has_type };
+    let per_replica = |rule, message| {
+        Mistake::new(rule, &place, message).with_fix(new_target(TargetKind::AverageValue, LOAD.to_owned()))
     };
-    let per_replica =
-        |rule, message| Mistake::new(rule, &place, message).better(format!("target: {{{kind}averageValue: {LOAD}}}"));
     let as_value = |message| {
-        Mistake::new(Rule::UnreachableTarget, &place, message).better(format!("target: {{value: {written}}}"))
+        Mistake::new(Rule::UnreachableTarget, &place, message)
+            .with_fix(new_target(TargetKind::Value, written.to_string()))
     };
     Some(match target.kind() {
         TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => {
@@ -103,7 +102,7 @@ fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, t
         return Some(mistake(message).guessed(true));
     }
     let limits: Option<f64> = measured.iter().map(|it| limit(it, resource)).sum();
-    let (mut unit, mut field) = (1.0, "type: AverageValue, averageValue");
+    let mut unit = 1.0;
     if target.kind() == TargetKind::Utilization {
         let Some(requests) = total_request(workload, resource, only) else {
             let container = measured
@@ -117,7 +116,7 @@ fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, t
             let better = format!("in that container, set resources.requests.{resource} to its usual usage");
             return Some(mistake(message).better(better).guessed(true));
         };
-        (unit, field) = (requests / 100.0, "type: Utilization, averageUtilization");
+        unit = requests / 100.0;
     }
     let (most, needed) = (limits? / unit, target.amount().as_f64() * (1.0 + tolerance.as_f64()));
     (most <= needed).then(|| {
@@ -126,11 +125,15 @@ fn unreachable_resource_target(metric: &Metric, place: &str, workload: &Value, t
             figure(needed),
             figure(most)
         );
-        let better = if most < 10.0 {
+        let amount = if most < 10.0 {
             format!("{:.0}m", most * 700.0)
         } else {
             format!("{:.0}", most * 0.7)
         };
-        mistake(message).better(format!("target: {{{field}: {better}}}"))
+        mistake(message).with_fix(Fix::Target {
+            kind: target.kind(),
+            amount,
+            has_type: true,
+        })
     })
 }
