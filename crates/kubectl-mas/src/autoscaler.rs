@@ -163,10 +163,15 @@ impl Autoscaler {
         };
         let policy = spec.policy(look_back)?;
         let index = |own: &v1beta1::Metric| {
-            spec.metrics
-                .iter()
-                .position(|written| written == own)
-                .unwrap_or_default()
+            // A query without its own `dataChecks` has got that of the spec.
+            let is_same = |written: &v1beta1::Metric| {
+                let data_checks = written.data_checks.or(own.data_checks);
+                *own == v1beta1::Metric {
+                    data_checks,
+                    ..written.clone()
+                }
+            };
+            spec.metrics.iter().position(is_same).unwrap_or_default()
         };
         let metrics = planned.into_iter().zip(policy.metrics.clone());
         let metrics = metrics

@@ -421,3 +421,9 @@ fn rate_of_a_kafka_offset_is_not_the_rate_of_a_gauge() {
         assert_eq!(query::mistakes(metric, &facts, None).len(), mistakes, "{name}");
     }
 }
+
+#[tokio::test]
+async fn finding_has_the_line_of_its_metric_if_the_spec_sets_data_checks() {
+    let text = web("sum(rate(a_total[1m]))", "averageValue") + "  dataChecks: Disabled\n";
+    assert_eq!(linted(&text).await, ["12 ShortRange sum(rate(a_total[4m]))"]);
+}
