@@ -70,7 +70,8 @@ pub fn summary(decision: &Decision) -> String {
         let to = decision.current;
         let hint = format!(
             "; the metric is still above its target value after scaling up from {from} to {to}: if it is a total, \
-             such as a queue length, use averageValue; if it covers a range of time, set cooldown.scaleUpSeconds to that \
+             such as a queue length, use averageValue; if it is the mean load of the pods, query their sum, with the \
+             same number as averageValue; otherwise, if it covers a range of time, set cooldown.scaleUpSeconds to that \
              range plus the pods' startup time"
         );
         text.push_str(&hint);

@@ -234,8 +234,14 @@ impl<'a> Linter<'a> {
     }
 
     async fn check_query(&mut self, autoscaler: &Autoscaler, metric: &Metric) -> Result<Vec<Mistake>> {
+        let interval = autoscaler.policy.interval.duration();
         let Some(archive) = self.archive else {
-            return Ok(query::mistakes(metric, &Facts::default(), self.scrape_interval));
+            return Ok(query::mistakes(
+                metric,
+                &Facts::default(),
+                self.scrape_interval,
+                interval,
+            ));
         };
         let (mut mistakes, facts) = results::mistakes(archive, autoscaler, metric).await?;
         if mistakes.iter().all(|it| it.rule != Rule::RefusedQuery) {
@@ -247,7 +253,7 @@ impl<'a> Linter<'a> {
             self.notes
                 .extend(found.advice.map(|advice| format!("{about}: {advice}")));
         }
-        let mut of_text = query::mistakes(metric, &facts, self.scrape_interval);
+        let mut of_text = query::mistakes(metric, &facts, self.scrape_interval, interval);
         of_text.retain(|mistake| mistakes.iter().all(|it| it.rule != mistake.rule));
         mistakes.extend(of_text);
         Ok(mistakes)

@@ -4,6 +4,8 @@ use autoscaler_api::v1beta1::{self, HpaSource};
 use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
+use autoscaler_promql::metric_names::{DURATIONS, RATIOS, has_word, is_duration};
+use autoscaler_promql::mistakes::QueryUse;
 use autoscaler_promql::plan::Pitfall;
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
@@ -33,11 +35,6 @@ const QUEUE_ENDINGS: [&str; 5] = [
     "redis_stream_length",
     "rq_jobs",
 ];
-
-/// Words in metric names that indicate a duration or a ratio. Such a metric is not treated as a queue length, because
-/// it falls with more replicas.
-const DURATIONS: [&str; 6] = ["seconds", "milliseconds", "duration", "latency", "age", "time"];
-const RATIOS: [&str; 3] = ["percent", "ratio", "utilization"];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Metric {
@@ -112,6 +109,17 @@ impl Metric {
         scaled_object["spec"]["triggers"].as_array()?.iter().position(is_source)
     }
 
+    /// Returns the query and how its result is used, if the metric has one.
+    pub(crate) fn query_use(&self) -> Option<QueryUse<'_>> {
+        let written = self.spec.prometheus.as_ref()?;
+        Some(QueryUse {
+            query: self.query.as_ref()?,
+            target: self.policy.target.map(Target::kind),
+            is_per_pod: written.query.per_pod.is_some(),
+            picks_series: written.series.is_some(),
+        })
+    }
+
     /// Returns whether the query computes an average or a ratio.
     pub(crate) fn is_mean(&self) -> bool {
         self.query
@@ -140,7 +148,8 @@ impl Metric {
             .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
     }
 
-    /// Returns whether the names of the series that the metric reads suggest a queue length.
+    /// Returns whether the names of the series that the metric reads suggest a queue length. A duration or a ratio
+    /// is not one, because it falls with more replicas.
     pub(crate) fn is_a_queue(&self) -> bool {
         self.series_names().iter().any(|name| {
             (has_word(name, &QUEUES) || QUEUE_ENDINGS.iter().any(|ending| name.ends_with(ending)))
@@ -161,9 +170,7 @@ impl Metric {
     /// plain average over the pods does not, because it falls in proportion to them.
     pub(crate) fn depends_on_replicas(&self) -> bool {
         let names = self.series_names();
-        // The counters of a histogram of durations give a rate of requests.
-        let is_duration = |name: &String| has_word(name, &DURATIONS) && !has_word(name, &["total", "count"]);
-        if self.is_a_queue() || self.is_a_quantile() || names.iter().any(is_duration) {
+        if self.is_a_queue() || self.is_a_quantile() || names.iter().any(|name| is_duration(name)) {
             return true;
         }
         let is_per_pod = self.spec.query().is_some_and(|query| query.per_pod.is_some());
@@ -193,9 +200,4 @@ impl Metric {
         let all = of_query.chain(of_adapter.into_iter().flatten());
         all.map(str::to_ascii_lowercase).collect()
     }
-}
-
-fn has_word(name: &str, words: &[&str]) -> bool {
-    name.split(|c: char| !c.is_ascii_alphabetic())
-        .any(|word| words.contains(&word))
 }

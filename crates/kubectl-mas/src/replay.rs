@@ -251,6 +251,7 @@ impl Replayer<'_> {
         let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
         let (mut timeline, loads) = gatherer.gather(choice, since, *assumed, *suggest).await?;
         timeline.long_ranges = gather::long_ranges(&self.server.archive, choice.base()).await;
+        timeline.mistake = gather::mistakes::find(&self.server.archive, choice, &loads).await;
         Ok((timeline, loads))
     }
 }

@@ -48,6 +48,9 @@ use crate::workload::pods::TargetPods;
 /// The age up to which an autoscaler without a status counts as new. An older one is assumed to have lost its status.
 const MAX_AGE_WITHOUT_STATUS: SignedDuration = SignedDuration::from_mins(1);
 
+/// The start of a summary that gives an obstacle instead of a decision.
+pub(crate) const NOT_SCALING: &str = "not scaling: ";
+
 /// The state of one MetricAutoscaler, owned by its worker task.
 #[derive(Debug)]
 pub(crate) struct Autoscaler {
@@ -121,6 +124,8 @@ impl Autoscaler {
         if continuity == Continuity::Broken {
             memory.unconfirmed = unfinished(&membership, status, now);
         }
+        let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
+        events.extend(mistake_warning(&spec, now).filter(|(event, _)| !was_sent(event, status, &snapshot)));
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
@@ -131,7 +136,7 @@ impl Autoscaler {
             membership,
             rebalance: RebalanceState::from_status(status, now),
             status: StoredStatus::new(whole, snapshot.resource_version.clone(), owed),
-            events: annotation_warning(&snapshot, now).into_iter().collect(),
+            events,
             queue_entry: QueueEntry::default(),
             min_interval,
             newest,
@@ -207,6 +212,7 @@ impl Autoscaler {
         if snapshot.generation != self.snapshot.generation {
             // The spec was edited, so the snapshot's resourceVersion is newer than the one from the last status write.
             self.status.resource_version.clone_from(&snapshot.resource_version);
+            self.events.extend(mistake_warning(&self.spec, self.latest));
         }
         if snapshot.version != self.snapshot.version {
             self.status.mark_pending();
@@ -306,6 +312,22 @@ fn annotation_warning(snapshot: &Snapshot, now: Timestamp) -> Option<(EventNote,
         EventNote::condition(false, reason, snapshot.requests.invalid_pause_message()?),
         now,
     ))
+}
+
+/// Returns the event for the likely mistakes in the spec's queries (R45).
+fn mistake_warning(spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Option<(EventNote, Timestamp)> {
+    let spec = spec.as_ref().ok().filter(|spec| spec.has_likely_mistake)?;
+    let reason = reason::SUSPICIOUS_QUERY.to_owned();
+    Some((EventNote::condition(false, reason, spec.flaws.first()?.clone()), now))
+}
+
+/// Returns whether an earlier leader has sent this warning. A decision without it is from a version that sent none.
+fn was_sent(warning: &EventNote, status: &MetricAutoscalerStatus, snapshot: &Snapshot) -> bool {
+    let summary = status.summary.as_deref().unwrap_or_default();
+    // The summary may be clipped, so compare only the first clause.
+    let first = warning.note().split(':').next().unwrap_or_default();
+    status.observed_generation == Some(snapshot.generation)
+        && (summary.starts_with(first) || summary.starts_with(NOT_SCALING))
 }
 
 /// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was

@@ -11,6 +11,8 @@
 
 pub mod archive;
 pub mod checks;
+pub mod metric_names;
+pub mod mistakes;
 pub mod observer;
 pub mod pieces;
 pub mod plan;

@@ -31,6 +31,7 @@ mod remainder;
 mod rewrite;
 mod selector;
 mod shape;
+mod total;
 
 pub use corrected::{Adjustment, Correction};
 pub use fixes::Fix;
@@ -290,6 +291,14 @@ impl PlannedQuery {
             return Vec::new();
         }
         on_a_thread(PARSER_STACK_BYTES, || Ok(pitfalls::find(self.text()))).unwrap_or_default()
+    }
+
+    /// Returns the name of the metric that the query returns without a rate, if there is one.
+    pub fn raw_metric(&self) -> Option<String> {
+        self.pitfalls().into_iter().find_map(|pitfall| match pitfall {
+            Pitfall::RawMetric(name) => Some(name),
+            _ => None,
+        })
     }
 
     /// Returns whether the result still depends on any series when the selectors in `gone` match nothing.

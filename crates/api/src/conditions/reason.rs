@@ -39,6 +39,8 @@ pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
 pub const UNSAFE_LIVENESS_PROBE: &str = "UnsafeLivenessProbe";
 /// The event reason for a scale to zero that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
+/// The event reason for a query that probably gives a wrong replica count.
+pub const SUSPICIOUS_QUERY: &str = "SuspiciousQuery";
 /// The event reason for a scale-down that may remove busy pods, because the longest wait is over.
 pub const BUSY_PODS_REMOVED: &str = "BusyPodsRemoved";
 
@@ -109,6 +111,10 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         SCALE_DOWN_LIMITED_BY_METRIC,
         "A scale-down stops early, because some pods have no data.",
+    ),
+    (
+        SUSPICIOUS_QUERY,
+        "A query seems to read a counter without a rate, or averageValue divides a quantile or a mean of rates. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec.",
     ),
     (
         METRIC_NEVER_SEEN,

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use autoscaler_api::v1beta1::Spec;
-use autoscaler_core::{RangeAdvice, WhenMissing};
+use autoscaler_core::WhenMissing;
+use autoscaler_promql::mistakes::advised_range;
 use autoscaler_promql::plan::{Fix, Pitfall};
 use autoscaler_promql::{PlanError, PlannedQuery, QueryPlan};
 use jiff::SignedDuration;
@@ -47,17 +48,22 @@ fn refusal(error: &PlanError, place: &str, has_prometheus: bool) -> Option<Mista
     Some(Mistake::new(Rule::RefusedQuery, place, message).guessed(is_guess))
 }
 
-/// Returns the mistakes in a query's text. `given` is the user's `--scrape-interval`. A parse error is not reported if
-/// there is a Prometheus, which checks the syntax itself.
-pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDuration>) -> Vec<Mistake> {
+/// Returns the mistakes in a query's text. `given` is the user's `--scrape-interval`, and `interval` the time
+/// between evaluations. A parse error is not reported if there is a Prometheus, which checks the syntax itself.
+pub(super) fn mistakes(
+    metric: &Metric,
+    facts: &Facts,
+    given: Option<SignedDuration>,
+    interval: SignedDuration,
+) -> Vec<Mistake> {
     let Some(query) = &metric.query else { return Vec::new() };
     let plan = match query.plan() {
         Ok(plan) => plan,
         Err(error) => return refusal(error, QUERY, facts.has_prometheus).into_iter().collect(),
     };
     let known = facts.scrape_interval.or(given);
-    let range = advised_range(known);
-    let short = short_range(query, facts, known);
+    let range = advised_range(known, interval);
+    let short = short_range(query, facts, known, range);
     let is_zero_anyway = metric.policy.when_missing == WhenMissing::Zero;
     let zero = query
         .with_fixes(&[Fix::Zero])
@@ -69,7 +75,7 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
                 .only_if("an empty result can mean lost data")
         });
     let others = query.pitfalls().into_iter().filter_map(|pitfall| match pitfall {
-        Pitfall::RawMetric(name) => raw_counter(&name, plan, facts, query.with_fixes(&[Fix::Rate(range)])),
+        Pitfall::RawMetric(name) => raw_counter(metric, facts.is_counter.get(&name).copied(), range),
         // The query result shows how many series there are.
         Pitfall::BareRate if facts.has_prometheus => None,
         other => pitfall_mistake(&other, metric),
@@ -82,17 +88,15 @@ pub(super) fn mistakes(metric: &Metric, facts: &Facts, given: Option<SignedDurat
         .collect()
 }
 
-fn advised_range(scrape_interval: Option<SignedDuration>) -> Duration {
-    let scrape_interval = scrape_interval.unwrap_or(USUAL_SCRAPE_INTERVAL);
-    let advice = RangeAdvice::new(SignedDuration::ZERO, scrape_interval, SignedDuration::ZERO);
-    advice.advised.unsigned_abs()
-}
-
 /// Reports a range of fewer than four scrapes. It is an error only if its function can never rely on enough samples.
 /// Without a `known` scrape interval, reports only such a range, as a warning.
-fn short_range(query: &PlannedQuery, facts: &Facts, known: Option<SignedDuration>) -> Option<Mistake> {
+fn short_range(
+    query: &PlannedQuery,
+    facts: &Facts,
+    known: Option<SignedDuration>,
+    advised: Duration,
+) -> Option<Mistake> {
     let interval = known.unwrap_or(USUAL_SCRAPE_INTERVAL);
-    let advised = advised_range(known);
     let leaves = &query.plan().ok()?.leaves;
     let problem = if let Some(range) = too_short(query, interval) {
         format!("a range of {range:#} holds too few samples, so the query may return nothing")
@@ -125,22 +129,12 @@ pub(super) fn too_short(query: &PlannedQuery, scrape_interval: SignedDuration) -
     })
 }
 
-/// Reports a counter without a rate. The fix asks for a new target value, because the old one would scale down.
-fn raw_counter(name: &str, plan: &QueryPlan, facts: &Facts, with_rate: Option<String>) -> Option<Mistake> {
-    let is_known = facts.is_counter.get(name).copied();
-    let what = match is_known {
-        Some(true) => "is a counter",
-        None if plan.counter.is_some() => "is named like a counter",
-        Some(false) | None => return None,
-    };
-    let message = format!("{name} {what}: a counter only increases, so the replica count would only increase too");
-    let better = with_rate.unwrap_or_else(|| format!("rate({name}[…]) in place of {name}"));
-    let mistake = Mistake::new(Rule::CounterWithoutRate, QUERY, message);
-    let mistake = mistake.better(format!("choose a target value per second, and query {better}"));
-    Some(if is_known.is_some() {
-        mistake
-    } else {
-        mistake.only_if(format!("{name} is a counter"))
+fn raw_counter(metric: &Metric, is_counter: Option<bool>, range: Duration) -> Option<Mistake> {
+    let found = metric.query_use()?.raw_counter(is_counter, range)?;
+    let mistake = Mistake::new(Rule::CounterWithoutRate, QUERY, found.message).better(found.remedy.to_string());
+    Some(match found.condition {
+        Some(condition) => mistake.only_if(condition),
+        None => mistake,
     })
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::queue::QueuePart;
-use autoscaler_core::{Quantity, TargetKind, WhenMissing, ratio::desired_replicas};
+use autoscaler_core::{Quantity, Target, TargetKind, WhenMissing, ratio::desired_replicas};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
 use autoscaler_promql::plan::GRAFANA_VARIABLE;
 use autoscaler_promql::{PlanError, PlannedQuery, When, label};
@@ -60,11 +60,11 @@ pub(super) async fn mistakes(
                 .map(|is| (name.to_owned(), is)),
         );
     }
-    let is_raw_counter = |name: &String| facts.is_counter.get(name) != Some(&false);
-    let is_load = query
+    // A higher maximum is the wrong remedy for a counter or a quantile.
+    let is_counter = query.raw_metric().and_then(|name| facts.is_counter.get(&name).copied());
+    let is_load = !query
         .plan()
-        .ok()
-        .is_none_or(|plan| !plan.counter.as_ref().is_some_and(is_raw_counter));
+        .is_ok_and(|plan| plan.is_quantile || is_counter.unwrap_or(plan.counter.is_some()));
 
     let mistake = match (series.as_slice(), &written.query.per_pod) {
         // The rule ShortRange has the cause, and whenMissing: Zero would be the wrong remedy.
@@ -134,9 +134,17 @@ fn unused_selector(selector: &str, metric: &Metric) -> Mistake {
 
 fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
     let message = format!("the query returns {count} series right now, but must return one");
-    let is_total = match metric.policy.target {
-        Some(target) => target.kind() == TargetKind::AverageValue,
-        None => metric.name() != QueuePart::JobSecondsFrom.name(),
+    let plan = metric.query.as_ref().and_then(|query| query.plan().ok());
+    let (function, first) = match metric.policy.target.map(Target::kind) {
+        _ if plan.is_some_and(|plan| plan.is_quantile) || metric.name() == QueuePart::JobSecondsFrom.name() => {
+            ("avg", "")
+        }
+        // A mean of rates overshoots with a target of type value (R8).
+        Some(TargetKind::Value) if plan.is_some_and(|plan| plan.has_rate() && !plan.has_inverse) => {
+            ("sum", "use averageValue instead of value, and query ")
+        }
+        Some(TargetKind::Value) => ("avg", ""),
+        Some(TargetKind::AverageValue | TargetKind::Utilization) | None => ("sum", ""),
     };
     let by = written.series.as_ref().map(|labels| {
         format!(
@@ -144,9 +152,9 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
             labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ")
         )
     });
-    let function = if is_total { "sum" } else { "avg" };
     let query = bracketed(&written.query.query);
-    Mistake::new(Rule::SeveralSeries, QUERY, message).better(format!("{function}{}{query}", by.unwrap_or_default()))
+    Mistake::new(Rule::SeveralSeries, QUERY, message)
+        .better(format!("{first}{function}{}{query}", by.unwrap_or_default()))
 }
 
 fn several_for_a_pod(query: &PlannedQuery, series: &[Points], labels: [&str; 2]) -> Option<Mistake> {

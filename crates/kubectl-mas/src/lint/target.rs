@@ -1,6 +1,7 @@
 //! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
+use autoscaler_promql::mistakes::{QueryUse, Remedy};
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
@@ -22,34 +23,30 @@ const MANY_CORES: f64 = 50.0;
 pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
-    let is_one_number = metric.spec.query().is_none_or(|query| query.per_pod.is_none());
     let has_type = metric.query.is_none();
     let new_target = |kind, amount| Fix::Target { kind, amount, has_type };
-    let per_replica = |rule, message| {
-        Mistake::new(rule, &place, message).with_fix(new_target(TargetKind::AverageValue, LOAD.to_owned()))
-    };
-    let as_value = |message| {
-        Mistake::new(Rule::UnreachableTarget, &place, message)
-            .with_fix(new_target(TargetKind::Value, written.to_string()))
-    };
+    let per_replica = new_target(TargetKind::AverageValue, LOAD.to_owned());
+    if target.kind() == TargetKind::Value && metric.is_a_queue() && !metric.is_mean() {
+        let message = "the metric is named like a queue: with a target of type value, a long queue multiplies the \
+                       replicas at every decision, up to maxReplicas";
+        let mistake = Mistake::new(Rule::ValueForQueue, &place, message).with_fix(per_replica);
+        return Some(mistake.only_if("it is the length of a queue"));
+    }
+    // The average of a queue's length is usually one over copies of the same total.
+    if let Some(found) = metric.query_use().and_then(QueryUse::wrong_target)
+        && (found.is_likely || !metric.is_a_queue())
+    {
+        let mistake = Mistake::new(Rule::UnreachableTarget, &place, found.message).with_fix(match found.remedy {
+            Remedy::Query { .. } => Fix::Text(found.remedy.to_string()),
+            Remedy::Value => new_target(TargetKind::Value, written.to_string()),
+            Remedy::AverageValue => per_replica,
+        });
+        return Some(match found.condition {
+            Some(condition) if !metric.is_a_quantile() => mistake.only_if(condition),
+            Some(_) | None => mistake,
+        });
+    }
     Some(match target.kind() {
-        TargetKind::Value if metric.is_a_queue() && !metric.is_mean() => {
-            let message = "the metric is named like a queue: with a target of type value, a long queue multiplies the \
-                           replicas at every decision, up to maxReplicas";
-            per_replica(Rule::ValueForQueue, message).only_if("it is the length of a queue")
-        }
-        TargetKind::Value if is_a_total(metric) => {
-            let message = "a total does not fall with more replicas, so a target of type value drives the replicas to \
-                           maxReplicas or minReplicas";
-            per_replica(Rule::UnreachableTarget, message).only_if("it is the total load")
-        }
-        TargetKind::AverageValue if is_one_number && metric.is_a_quantile() => {
-            as_value("the query returns a quantile, such as a latency, and averageValue divides it by the replicas")
-        }
-        TargetKind::AverageValue if is_one_number && metric.is_mean() && !metric.is_a_queue() => {
-            as_value("the query returns an average or a ratio, and averageValue divides it by the replicas again")
-                .only_if("it is an average over this workload's pods, and not over copies of one total")
-        }
         TargetKind::AverageValue if metric.is_memory() && target.amount().as_f64() < LEAST_MEMORY => {
             let written = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
             let message = format!("a memory target value of {written} is less than 1Mi, so every pod exceeds it");
@@ -76,18 +73,6 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
             unreachable_resource_target(metric, &place, workload?, tolerance)?
         }
         TargetKind::Value => return None,
-    })
-}
-
-/// Returns whether the query is a plain sum of one rate.
-fn is_a_total(metric: &Metric) -> bool {
-    metric.query.as_ref().is_some_and(|query| {
-        let text: String = query.text().split_whitespace().collect::<String>().to_ascii_lowercase();
-        let has_one_selector = query.plan().is_ok_and(|plan| plan.leaves.len() == 1);
-        let is_a_rate = ["(rate(", "(irate(", "(increase("]
-            .iter()
-            .any(|rate| text.contains(rate));
-        has_one_selector && is_a_rate && text.starts_with("sum") && !metric.is_mean()
     })
 }
 

@@ -418,7 +418,11 @@ fn rate_of_a_kafka_offset_is_not_the_rate_of_a_gauge() {
             ..Facts::default()
         };
         let metric = &Autoscaler::from_manifest(&manifests[0]).unwrap().metrics[1];
-        assert_eq!(query::mistakes(metric, &facts, None).len(), mistakes, "{name}");
+        assert_eq!(
+            query::mistakes(metric, &facts, None, SignedDuration::ZERO).len(),
+            mistakes,
+            "{name}"
+        );
     }
 }
 
@@ -426,4 +430,10 @@ fn rate_of_a_kafka_offset_is_not_the_rate_of_a_gauge() {
 async fn finding_has_the_line_of_its_metric_if_the_spec_sets_data_checks() {
     let text = web("sum(rate(a_total[1m]))", "averageValue") + "  dataChecks: Disabled\n";
     assert_eq!(linted(&text).await, ["12 ShortRange sum(rate(a_total[4m]))"]);
+}
+
+#[tokio::test]
+async fn r42_advised_range_covers_the_evaluation_interval() {
+    let text = web("sum(rate(a_total[1m]))", "averageValue") + "  intervalSeconds: 300\n";
+    assert_eq!(linted(&text).await, ["12 ShortRange sum(rate(a_total[5m]))"]);
 }

@@ -106,12 +106,13 @@ fn metric_caveat(metric: &Metric) -> Option<String> {
             )
         } else if target.source() == Source::Memory {
             format!("Whether metric {name} spreads over more replicas, as the replay assumes. Memory often does not.")
-        } else if metric.is_mean() && metric.spec.query().is_some_and(|query| query.per_pod.is_none()) {
-            format!(
-                "The value that metric {name} would have had. It is an average or a ratio, and is replayed as if it were a total."
-            )
         } else {
-            return None;
+            let mistake = metric.query_use()?.wrong_target()?;
+            format!(
+                "The value that metric {name} would have had. It is replayed as if it were a total, but {}: {}.",
+                mistake.message,
+                mistake.advice()
+            )
         },
     )
 }

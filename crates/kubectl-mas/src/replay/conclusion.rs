@@ -19,6 +19,10 @@ const IDLE_CPU: &str =
 pub(super) fn conclusion(outcome: &Outcome) -> String {
     let present = &outcome.present.score;
     let problem = outcome.diagnosis.problem;
+    if problem == Problem::SuspiciousQuery {
+        // Every figure rests on the mistaken query.
+        return format!("{} {}", outcome.diagnosis.finding, action(outcome).unwrap_or_default());
+    }
     let mut sentences: Vec<_> = first_run_notes(outcome)
         .iter()
         .map(|it| with_initial(it, str::to_uppercase) + ".")

@@ -34,6 +34,7 @@ pub(super) enum Severity {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub(super) enum Problem {
+    SuspiciousQuery,
     NotScaling,
     Stopped,
     FixedSize,
@@ -78,6 +79,9 @@ pub(super) fn diagnose(
     suggests: bool,
     missing: &mut Vec<String>,
 ) -> Result<(Diagnosis, Option<Search>)> {
+    if let Some(mistake) = obstacles::suspicious_query(data) {
+        return Ok((mistake, None));
+    }
     let choice = data.choice;
     let load_needs = risks::load_needs(own);
     let load = load_needs.as_deref().map(|needs| Data { needs, ..own });
@@ -156,6 +160,7 @@ impl Severity {
 impl Problem {
     pub(super) const fn title(self) -> &'static str {
         match self {
+            Self::SuspiciousQuery => "suspicious query",
             Self::NotScaling => "not scaling",
             Self::Stopped => "stopped or paused",
             Self::FixedSize => "fixed size",
@@ -178,7 +183,7 @@ impl Problem {
     pub(super) const fn prevents_search(self) -> bool {
         matches!(
             self,
-            Self::NotScaling | Self::Stopped | Self::FixedSize | Self::AlwaysAboveTarget
+            Self::SuspiciousQuery | Self::NotScaling | Self::Stopped | Self::FixedSize | Self::AlwaysAboveTarget
         )
     }
 

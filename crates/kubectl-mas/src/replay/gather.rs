@@ -1,6 +1,7 @@
 //! Fetches the data of a replay from Prometheus: the recorded replicas and each metric's load. Records which data is
 //! missing.
 
+pub(super) mod mistakes;
 mod pods;
 mod start_up;
 
@@ -134,6 +135,7 @@ impl<'a> Gatherer<'a> {
             by_past_requests,
             without_start_up,
             long_ranges: Vec::new(),
+            mistake: None,
             missing,
         };
         Ok((timeline, loads))

@@ -202,9 +202,12 @@ impl Outcome {
         self.first_run.is_some() && self.trust.is_none()
     }
 
-    /// Returns the first run and the recorded score to compare it with, unless the autoscaler would not scale at all.
+    /// Returns the first run and the recorded score to compare it with, unless the autoscaler would not follow its load.
     pub(super) fn first_comparison(&self) -> Option<(&FirstRun, &Score)> {
-        if matches!(self.diagnosis.problem, Problem::NotScaling | Problem::Stopped) {
+        if matches!(
+            self.diagnosis.problem,
+            Problem::SuspiciousQuery | Problem::NotScaling | Problem::Stopped
+        ) {
             return None;
         }
         Some((self.first_run.as_ref()?, &self.recorded.as_ref()?.score))

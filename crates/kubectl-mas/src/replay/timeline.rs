@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use autoscaler_core::{Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Seconds};
+use autoscaler_promql::mistakes::QueryMistake;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
@@ -155,6 +156,8 @@ pub(super) struct Timeline {
     pub(super) without_start_up: Totals,
     /// A sentence about each range that delays scale-ups needlessly.
     pub(super) long_ranges: Vec<String>,
+    /// A mistake in a query, with the name of its metric.
+    pub(super) mistake: Option<(String, QueryMistake)>,
     /// Messages about data that is missing or incomplete.
     pub(super) missing: Vec<String>,
 }

@@ -8,7 +8,8 @@ use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Ready
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
-use autoscaler_core::{Policy, Seconds, TargetKind};
+use autoscaler_core::{Policy, Seconds, Target};
+use autoscaler_promql::mistakes::{QueryUse, Remedy, advised_range};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
@@ -50,6 +51,8 @@ pub(crate) struct CompiledSpec {
     pub interval: Duration,
     /// Warnings about metrics that cannot work. They appear at the start of the summary.
     pub flaws: Vec<String>,
+    /// Whether the first of `flaws` describes mistakes that are likely enough for a Warning event (R45).
+    pub has_likely_mistake: bool,
     /// Notes about settings that the operator overrides. They appear at the end of the summary.
     pub notes: Vec<String>,
     /// The schedules and the forecast's settings, if the spec has any.
@@ -171,15 +174,25 @@ impl CompiledSpec {
         });
         let cap = spec.max_replicas_from.as_ref();
         let cap = cap.map(|cap| QueryMetric::limiting(spec, "maxReplicasFrom", &cap.query, source, None));
+        let (mut likely, mut flaws) = (Vec::new(), Vec::new());
+        for (is_likely, message) in queries().filter_map(|metric| mistake(metric, &policy)) {
+            if is_likely {
+                likely.push(message);
+            } else {
+                flaws.push(message);
+            }
+        }
+        if !likely.is_empty() {
+            flaws.insert(0, likely.join("; "));
+        }
         Ok(Self {
             busy_pods: busy_pods.map(Arc::new),
             cap: cap.map(Arc::new),
             queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
             is_ready_without_metrics: spec.ready_policy == Some(ReadyPolicy::IgnoreMetrics),
-            flaws: queries()
-                .filter_map(|metric| counter_warning(metric).or_else(|| average_warning(metric, &policy)))
-                .collect(),
+            flaws,
+            has_likely_mistake: !likely.is_empty(),
             policy,
             metrics,
             interval,
@@ -252,34 +265,28 @@ impl CompiledSpec {
     }
 }
 
-/// Returns a warning if the query reads a raw counter. A counter only grows, so the metric would never recommend fewer
-/// replicas.
-fn counter_warning(metric: &QueryMetric) -> Option<String> {
-    let counter = metric.query.plan().ok()?.counter.as_ref()?;
+/// Returns whether the mistake in a query is likely, and its message with the remedy (R45).
+fn mistake(metric: &QueryMetric, policy: &Policy) -> Option<(bool, String)> {
+    /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
+    const LONGEST_QUERY: usize = 600;
     let name = &metric.name;
-    Some(format!(
-        "the query of metric {name} reads a counter, {counter}, which only grows: read rate({counter}[2m]) instead"
-    ))
-}
-
-/// Returns a warning if `averageValue` divides an average or a quantile by the replica count. Such a metric rarely
-/// recommends more than a few replicas. An average over copies of one total is right, so the warning is conditional.
-fn average_warning(metric: &QueryMetric, policy: &Policy) -> Option<String> {
-    let name = &metric.name;
-    let target = policy.metrics.iter().find(|it| it.name == *name)?.target?;
-    if target.kind() != TargetKind::AverageValue || metric.checks.per_pod.is_some() {
-        return None;
-    }
-    let plan = metric.query.plan().ok()?;
-    let result = if plan.is_quantile {
-        "a quantile, such as a latency"
-    } else if plan.is_mean {
-        "an average over the target's pods or requests"
-    } else {
-        return None;
+    let own = policy.metrics.iter().find(|it| it.name == *name);
+    let used = QueryUse {
+        query: &metric.query,
+        target: own.and_then(|it| it.target).map(Target::kind),
+        is_per_pod: metric.checks.per_pod.is_some(),
+        picks_series: metric.query.pick().is_some(),
     };
-    Some(format!(
-        "if metric {name} is {result}, use value instead of averageValue, which divides it by the replica count"
+    let range = advised_range(None, metric.checks.interval);
+    let mut found = used.raw_counter(None, range).or_else(|| used.wrong_target())?;
+    if let Remedy::Query { query, .. } = &mut found.remedy
+        && query.len() > LONGEST_QUERY
+    {
+        "what kubectl mas lint suggests".clone_into(query);
+    }
+    Some((
+        found.is_likely,
+        format!("in metric {name}, {}: {}", found.message, found.advice()),
     ))
 }
 

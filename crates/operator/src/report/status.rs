@@ -22,9 +22,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use crate::act::{Acted, Effect};
-use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
+use crate::autoscaler::{Autoscaler, NOT_SCALING};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
 pub(crate) use change::{is_worth_writing, refresh_before};
@@ -165,7 +165,7 @@ fn decided_status(
 /// Returns the summary of an autoscaler that cannot make a decision. Appends the error if scaling up to `minReplicas`
 /// has failed too.
 fn blocked_summary(blocked: &Blocked, effect: &Effect) -> String {
-    let summary = format!("not scaling: {}", blocked.message);
+    let summary = format!("{NOT_SCALING}{}", blocked.message);
     match effect {
         Effect::Failed(error) => format!("{summary}; {error}"),
         _ => summary,

@@ -7,9 +7,10 @@ use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{BinaryExpr, Call, Expr, MatrixSelector, NumberLiteral, ParenExpr, parse};
 use promql_parser::util::display_duration;
 
-use super::counter::counter;
+use super::counter::{counter, raw_metric};
 use super::literals::MaskedQuery;
 use super::rewrite::parts;
+use super::total::total;
 
 /// A fix for a common mistake in a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,6 +19,8 @@ pub enum Fix {
     Ranges(Duration),
     /// Replaces a raw counter with its rate over this range.
     Rate(Duration),
+    /// Replaces a mean over pods with their total.
+    Total,
     /// Removes `or vector(0)`.
     Zero,
 }
@@ -39,8 +42,11 @@ pub(super) fn apply(text: &str, fixes: &[Fix]) -> Option<String> {
     for fix in fixes {
         match *fix {
             Fix::Ranges(least) => lengthen(&mut after, least),
-            Fix::Rate(range) if counter(&after).is_some() => take_rates(&mut after, range),
-            Fix::Rate(_) => {}
+            Fix::Rate(range) => {
+                let name = raw_metric(&after, |_| true)?.to_owned();
+                take_rates(&mut after, &name, range);
+            }
+            Fix::Total => after = total(&after).unwrap_or(after),
             Fix::Zero => drop_zeros(&mut after),
         }
     }
@@ -69,9 +75,10 @@ fn lengthen(part: &mut Expr, least: Duration) {
     }
 }
 
-fn take_rates(part: &mut Expr, range: Duration) {
+/// Takes the rate of the metric `name`, and of every other that is named like a counter.
+fn take_rates(part: &mut Expr, name: &str, range: Duration) {
     if let Expr::VectorSelector(selector) = &*part
-        && counter(part).is_some()
+        && (selector.name.as_deref() == Some(name) || counter(part).is_some())
         && let Ok(mut rate) = parse(&format!("rate(counter[{}])", display_duration(&range)))
         && let [Expr::MatrixSelector(MatrixSelector { vs, .. })] = parts(&mut rate).as_mut_slice()
     {
@@ -79,7 +86,7 @@ fn take_rates(part: &mut Expr, range: Duration) {
         *part = rate;
     } else {
         for inner in parts(part) {
-            take_rates(inner, range);
+            take_rates(inner, name, range);
         }
     }
 }
@@ -140,6 +147,7 @@ mod tests {
                 Some("sum(rate(a_total{b=\"c\"}[2m] offset 1m)) / 60"),
             ),
             (Fix::Rate(LONG), "sum(rate(a_total[1m]))", None),
+            (Fix::Rate(LONG), "sum(served)", Some("sum(rate(served[2m]))")),
             (Fix::Zero, "sum(a) OR on() vector(0)", Some("sum(a)")),
             (Fix::Zero, "sum(a or (vector(0))) * 2", Some("sum(a) * 2")),
             (Fix::Zero, "sum(a{b=\"or vector(0)\"}) or vector(1)", None),

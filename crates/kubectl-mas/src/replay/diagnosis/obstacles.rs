@@ -35,6 +35,22 @@ pub(in crate::replay) fn without_replay(choice: &Choice, error: &anyhow::Error) 
     Some(no_series(&error.downcast_ref::<NoSeries>()?.metric, NEVER))
 }
 
+/// Returns the diagnosis of a mistaken query. It also names a failure in the objects, which the query does not explain.
+pub(super) fn suspicious_query(data: Data<'_>) -> Option<Diagnosis> {
+    let (metric, mistake) = data.timeline.mistake.as_ref()?;
+    let mut finding = format!("In metric {metric}, {}.", mistake.message);
+    let mut severity = if mistake.condition.is_some() {
+        Severity::Warning
+    } else {
+        Severity::Critical
+    };
+    if let Some(other) = in_objects(data.choice, None, data.timeline.requests) {
+        finding = format!("{finding} {}", other.finding);
+        severity = severity.min(other.severity);
+    }
+    Some(Diagnosis::new(severity, Problem::SuspiciousQuery, finding).with_advice(&mistake.advice()))
+}
+
 /// Returns the most serious obstacle. `data` has the replay of the autoscaler that scales now.
 pub(super) fn find(data: Data<'_>, is_mismatch: bool) -> Option<Diagnosis> {
     let Data { choice, timeline, .. } = data;

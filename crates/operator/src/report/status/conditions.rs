@@ -200,6 +200,15 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
 fn ready(decided: &Decided) -> Finding {
     let decision = &decided.decision;
     let working = |reason, message: &str| (Status::True, reason, message.to_owned());
+    let works = |reason, message| {
+        if decided.seen.spec.has_likely_mistake {
+            return working(
+                reason,
+                "the metrics can be read, but a query looks wrong; see the summary",
+            );
+        }
+        working(reason, message)
+    };
     let (status, reason, message) = match unreadable(decision) {
         _ if decision.is_disabled() => working(
             reason::SCALING_DISABLED,
@@ -210,15 +219,15 @@ fn ready(decided: &Decided) -> Finding {
             "readyPolicy is IgnoreMetrics, so the autoscaler is Ready without a usable metric; see the ScalingActive condition",
         ),
         Some(reason) => (Status::False, reason, no_usable_metric(decided)),
-        None if decided.seen.mode == Mode::DryRun => working(
+        None if decided.seen.mode == Mode::DryRun => works(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
         None if decision.metrics().len() == 0 => working(working_reason(decision), NO_METRIC_USED),
         None if decision.stays_asleep() => {
-            working(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
+            works(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
-        None => working(reason::VALID_METRIC_FOUND, "the autoscaler works"),
+        None => works(reason::VALID_METRIC_FOUND, "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary(decided);

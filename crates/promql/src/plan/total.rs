@@ -1,0 +1,71 @@
+//! Rewrites a mean over pods as their total, in the same unit, so that the target value stays valid.
+
+use promql_parser::parser::token::{T_SUM, TokenType};
+use promql_parser::parser::value::ValueType;
+use promql_parser::parser::{AggregateExpr, Expr, LabelModifier};
+
+use super::mean::is_mean;
+use super::rewrite::parts;
+use super::shape::any_part;
+
+/// The functions whose result grows in proportion to their argument, apart from rounding.
+const PROPORTIONAL: [&str; 9] = [
+    "avg_over_time",
+    "max_over_time",
+    "min_over_time",
+    "last_over_time",
+    "ceil",
+    "floor",
+    "round",
+    "scalar",
+    "vector",
+];
+
+/// Returns the total, or `None` if the expression is not a mean, or is a ratio.
+pub(super) fn total(mean: &Expr) -> Option<Expr> {
+    if !is_mean(mean) {
+        return None;
+    }
+    let mut result = mean.clone();
+    match &mut result {
+        Expr::Aggregate(aggregate) if !any_part(&aggregate.expr, is_ratio) => {
+            aggregate.op = TokenType::new(T_SUM);
+            aggregate.param = None;
+            if is_by_pod(&aggregate.expr) {
+                return Some(result);
+            }
+        }
+        Expr::Binary(binary) if is_ratio(mean) => {
+            return (counts_pods(&binary.rhs) && !is_mean(&binary.lhs)).then(|| Expr::clone(&binary.lhs));
+        }
+        Expr::Binary(binary) if ["*", "/", "or", "and", "unless"].contains(&binary.op.to_string().as_str()) => {}
+        Expr::Call(call) if PROPORTIONAL.contains(&call.func.name) => {}
+        Expr::Paren(_) | Expr::Subquery(_) => {}
+        _ => return None,
+    }
+    if let Some(inner) = parts(&mut result).into_iter().find(|part| is_mean(part)) {
+        *inner = total(inner)?;
+    }
+    Some(result)
+}
+
+fn is_ratio(part: &Expr) -> bool {
+    matches!(part, Expr::Binary(binary) if binary.op.to_string() == "/" && binary.rhs.value_type() == ValueType::Vector)
+}
+
+fn is_by_pod(part: &Expr) -> bool {
+    matches!(part, Expr::Aggregate(AggregateExpr { modifier: Some(LabelModifier::Include(by)), .. })
+        if by.labels.iter().any(|label| label.contains("pod") || label == "instance"))
+}
+
+fn counts_pods(divisor: &Expr) -> bool {
+    match divisor {
+        Expr::Aggregate(aggregate) => aggregate.op.to_string() == "count" || counts_pods(&aggregate.expr),
+        Expr::Paren(inner) => counts_pods(&inner.expr),
+        Expr::VectorSelector(selector) => selector
+            .name
+            .as_ref()
+            .is_some_and(|name| name == "up" || name.contains("_replicas")),
+        _ => false,
+    }
+}
