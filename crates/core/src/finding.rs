@@ -166,7 +166,7 @@ pub enum Cause {
     },
     /// The result is `+Inf`, which counts as pending work (R4).
     Infinite,
-    /// The query has had no series for six hours, so nothing shows that it could wake the target (R25).
+    /// The query has had no series for six hours, so nothing shows that it could scale the target up (R4, R25).
     NeverSeen {
         /// The query's first selector.
         selector: String,

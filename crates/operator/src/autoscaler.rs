@@ -76,6 +76,8 @@ pub(crate) struct Autoscaler {
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
     pub events: VecDeque<(EventNote, Timestamp)>,
+    /// Whether the event `MetricNeverSeen` was queued since the last edit of the spec, and the last scale to zero.
+    pub is_never_seen_reported: bool,
     /// The autoscaler's entry in the queue to the API server.
     pub queue_entry: QueueEntry,
     min_interval: Duration,
@@ -137,6 +139,7 @@ impl Autoscaler {
             rebalance: RebalanceState::from_status(status, now),
             status: StoredStatus::new(whole, snapshot.resource_version.clone(), owed),
             events,
+            is_never_seen_reported: false,
             queue_entry: QueueEntry::default(),
             min_interval,
             newest,
@@ -213,6 +216,7 @@ impl Autoscaler {
             // The spec was edited, so the snapshot's resourceVersion is newer than the one from the last status write.
             self.status.resource_version.clone_from(&snapshot.resource_version);
             self.events.extend(mistake_warning(&self.spec, self.latest));
+            self.is_never_seen_reported = false;
         }
         if snapshot.version != self.snapshot.version {
             self.status.mark_pending();

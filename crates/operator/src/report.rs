@@ -4,8 +4,8 @@ pub(crate) mod delivery;
 mod grace;
 mod status;
 
-use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
+use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Cause, Replicas, Seconds, explain};
 use jiff::Timestamp;
@@ -217,22 +217,30 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     }
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
-        events.extend(never_seen(acted));
         events.extend(busy_pods_removed(acted));
     }
+    events.extend(never_seen(autoscaler, acted));
     keep_events(context, autoscaler, events, acted.at());
 }
 
-/// Returns a warning event if the target was scaled to zero although its query has had no series for hours. Such a
-/// query may be wrong, and would then never wake the target (R25).
-fn never_seen(acted: &Acted) -> Option<EventNote> {
-    let decision = acted.decided().map(|decided| &decided.decision);
-    let mut findings = decision
-        .filter(|it| it.desired == Replicas::ZERO)?
-        .trail
-        .findings
-        .iter();
+/// Returns a warning event if the target scales down although a query has had no series for hours. Such a query may be
+/// wrong, and would then never scale it up (R4, R25).
+fn never_seen(autoscaler: &mut Autoscaler, acted: &Acted) -> Option<EventNote> {
+    let Decided { decision, seen, .. } = acted.decided()?;
+    let is_followed =
+        matches!(acted.effect(), Effect::Scaled { .. }) || autoscaler.has_members() && seen.mode == Mode::Active;
+    if !is_followed || decision.desired >= decision.current {
+        return None;
+    }
+    let mut findings = decision.trail.findings.iter();
     let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
+    // Further steps get no warning, but the next scale to zero does.
+    if std::mem::replace(
+        &mut autoscaler.is_never_seen_reported,
+        decision.desired > Replicas::ZERO,
+    ) {
+        return None;
+    }
     let reason = reason::METRIC_NEVER_SEEN.to_owned();
     Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
 }

@@ -10,7 +10,7 @@
 //! each evaluation while a window or a cooldown delays the change. `dataChecks: Disabled` sends none.
 //!
 //! To *hold* is to block a scale-down; a scale-up stays possible. A probe of the last six hours (6 h) is two requests, of
-//! which the expensive one is reused for five minutes. The names are those of [`Store`], except for the last two.
+//! which the expensive one is reused for five minutes. The names are those of [`Store`], except for the last three.
 //!
 //! | probe | sent | asks | effect |
 //! |---|---|---|---|
@@ -25,6 +25,7 @@
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
 //! | `corrected` | if samples are late, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
+//! | `never_seen.rs` | before a scale-down on a default result, without `whenMissing` | whether any selector had series (6 h) | warns if none had |
 //! | `wake_check.rs` | before a scale to zero | where the series come from (6 h) | keeps a replica if nothing could wake the target |
 //! | `timing.rs` | now and then, between evaluations | the times of recent samples | evaluations follow the scrape; late samples get probed |
 //!
@@ -38,6 +39,7 @@ mod correction;
 pub mod facts;
 mod inspect;
 mod loss;
+mod never_seen;
 mod probe;
 mod probing;
 mod ranges;

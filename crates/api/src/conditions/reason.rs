@@ -37,7 +37,7 @@ pub const OPERATION_ABORTED: &str = "OperationAborted";
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
 /// The event reason for a liveness probe that fails while a member leaves.
 pub const UNSAFE_LIVENESS_PROBE: &str = "UnsafeLivenessProbe";
-/// The event reason for a scale to zero that is based on a query that has returned no series for six hours.
+/// The event reason for a scale-down that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 /// The event reason for a query that probably gives a wrong replica count.
 pub const SUSPICIOUS_QUERY: &str = "SuspiciousQuery";
@@ -118,7 +118,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         METRIC_NEVER_SEEN,
-        "The operator has scaled the target to zero, based on a query that has returned no series for 6 hours. If the query is wrong, the target never scales up again. Always a Warning.",
+        "The operator has scaled the target to zero, or down on the constant of `or vector(0)`, although the query has had no series for 6 hours. If the query is wrong, the target never scales up again. Always a Warning.",
     ),
     (
         BUSY_PODS_REMOVED,

@@ -145,7 +145,7 @@ pub fn cause(cause: &Cause) -> String {
             "+Inf counts as work, and blocks scaling down until the query returns a finite number".to_owned()
         }
         Cause::NeverSeen { selector } => format!(
-            "{} has had no series for 6 hours: if its name, its labels or the source are wrong, nothing wakes the target",
+            "{} has had no series for 6 hours: if its name, its labels or the source are wrong, it never scales the target up",
             short(selector)
         ),
         Cause::CannotWake { reason } => format!(

@@ -24,7 +24,9 @@ pub(crate) async fn probe_metrics(context: &Context, decided: Decided) -> Box<Se
     let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, timeout));
     let (results, (would_wake, mut findings)) =
         join(join_all(probes), would_wake(seen, decision, timeout.deadline)).await;
-    let (readings, found): (_, Vec<_>) = results.into_iter().unzip();
+    let (readings, found): (_, Vec<Vec<Finding>>) = results.into_iter().unzip();
+    // Both checks can find that a query has had no series.
+    findings.retain(|finding| !found.iter().flatten().any(|other| other == finding));
     findings.extend(found.into_iter().flatten());
     let mut seen = decided.seen;
     seen.observation.readings = readings;
@@ -59,6 +61,12 @@ async fn probe(
         .await;
     for cause in &mut checked.causes {
         timeout.explain_probe(cause);
+    }
+    // A user who sets `whenMissing` expects a query without series.
+    let wants_fewer = decision.merged().is_some_and(|(_, wanted)| wanted < decision.current);
+    if wants_fewer && context.when_missing.is_none() && checked.causes.contains(&Cause::DefaultResult) {
+        let never_seen = Box::pin(prometheus.never_seen(&metric.query, timeout.deadline)).await;
+        checked.causes.extend(never_seen);
     }
     to_reading(seen, metric, checked)
 }
