@@ -63,6 +63,7 @@ mod finding;
 pub mod forecast;
 pub mod history;
 mod inputs;
+mod limit;
 pub mod membership;
 pub mod observation;
 pub mod per_pod;
