@@ -25,6 +25,7 @@ mod estimate;
 mod latency;
 mod limit_rate;
 mod lock;
+mod next_change;
 mod propose;
 mod read;
 mod remember;
@@ -204,38 +205,6 @@ impl<'a> Pipeline<'a> {
             next_change,
             history: self.history,
         }
-    }
-
-    /// Returns the earliest time at which the replica count may change, if known. That is when the last blocking limit
-    /// ends.
-    ///
-    /// This includes limits that take effect only once the stabilization window has passed. Otherwise the reported time
-    /// would move when the window ends (R24).
-    fn next_change(&self) -> Option<Timestamp> {
-        let mut limits = self
-            .trail
-            .limits
-            .iter()
-            .filter(|limit| !limit.cause.is_bound())
-            .peekable();
-        let first = limits.peek()?;
-        let direction = self.direction_to(first.wanted)?;
-        let mut latest = self.cooldown_end(direction);
-        for limit in limits {
-            // A limit that only makes the change smaller does not delay it.
-            if limit.allowed == self.base {
-                // If the end of one limit is unknown, so is the result.
-                let end = limit.until?;
-                latest = latest.max(Some(end));
-            }
-        }
-        if direction == Direction::Down
-            && let Some((_, until)) = self.scale_down_lock()
-        {
-            let end = until?;
-            latest = latest.max(Some(end));
-        }
-        self.budget_available_at(direction, latest?)
     }
 }
 

@@ -125,13 +125,19 @@ fn action(decision: &Decision) -> String {
     }
 }
 
-/// Returns the limit that the summary names: the last one that applies. `minReplicas` or `maxReplicas` is named only if
-/// no other limit applies.
+/// Returns the limit that the summary names: the one that ends last, or else the last one that applies. `minReplicas` or
+/// `maxReplicas` is named only if no other limit applies.
 fn main_limit(decision: &Decision) -> Option<&Limit> {
-    decision
-        .limits()
-        .rfind(|limit| !limit.cause.is_bound())
-        .or_else(|| decision.limits().rfind(|limit| limit.cause.is_bound()))
+    later_limit(decision)
+        .or_else(|| decision.limits().rfind(|limit| !limit.cause.is_bound()))
+        .or_else(|| decision.limit())
+}
+
+fn later_limit(decision: &Decision) -> Option<&Limit> {
+    decision.trail.findings.iter().find_map(|finding| match &finding.cause {
+        Cause::LaterLimit(limit) => Some(&**limit),
+        _ => None,
+    })
 }
 
 /// Returns whether [`reason`] already names this limit, so that the summary need not repeat it. That is the case for a
@@ -267,6 +273,12 @@ pub fn unread(decision: &Decision) -> String {
 pub fn asked(decision: &Decision) -> String {
     if let Some(idle) = sleep::idle(decision) {
         return idle;
+    }
+    if let Some(((_, wanted), later)) = decision.merged().zip(later_limit(decision)) {
+        return format!(
+            "the metrics recommend {wanted}; after the stabilization window, {}",
+            limit(later)
+        );
     }
     match decision.merged() {
         Some((_, wanted)) if wanted == decision.desired => {

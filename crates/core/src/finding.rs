@@ -6,6 +6,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::limit::Limit;
 use crate::queue::{QueueLoad, QueuePart};
 use crate::replicas::Rescale;
 use crate::schedule::ScheduledBound;
@@ -216,6 +217,8 @@ pub enum Cause {
     LongRange(RangeAdvice),
     /// The result may count some load twice, and the query that corrects it failed (R2a).
     CorrectionFailed(Failure),
+    /// This limit still holds the replica count when those in [`Trail::limits`](crate::Trail::limits) have ended (R24).
+    LaterLimit(Box<Limit>),
 }
 
 /// The range of a query, and the one that suits its scrape interval.
@@ -313,6 +316,7 @@ impl Cause {
             | Self::OutdatedLatency { .. }
             | Self::TooManyRunning { .. }
             | Self::LongRange(_)
+            | Self::LaterLimit(_)
             | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }

@@ -34,7 +34,7 @@ impl Pipeline<'_> {
         (self.now < ends).then_some(ends)
     }
 
-    const fn cooldown(&self, direction: Direction) -> Seconds {
+    pub(super) const fn cooldown(&self, direction: Direction) -> Seconds {
         match direction {
             Direction::Up => self.policy.cooldown.up,
             Direction::Down => self.policy.cooldown.down,

@@ -14,10 +14,7 @@ impl<'a> Pipeline<'a> {
         };
         let rules = self.rules(direction);
         let limit = self.rate_limit(rules, direction, self.now);
-        let cause = match rules.select {
-            SelectPolicy::Disabled => LimitCause::Disabled { direction },
-            SelectPolicy::Max | SelectPolicy::Min => LimitCause::Rate { direction },
-        };
+        let cause = self.rate_cause(direction);
         let allowed = direction.nearer(wanted, direction.farther(limit, self.base));
         // Report an end time only if the change is blocked entirely. If it is only made smaller, the time of the next
         // change depends on this one.
@@ -30,6 +27,13 @@ impl<'a> Pipeline<'a> {
             cause,
             until,
         })
+    }
+
+    pub(super) const fn rate_cause(&self, direction: Direction) -> LimitCause {
+        match self.rules(direction).select {
+            SelectPolicy::Disabled => LimitCause::Disabled { direction },
+            SelectPolicy::Max | SelectPolicy::Min => LimitCause::Rate { direction },
+        }
     }
 
     /// Returns the earliest time, not before `from`, at which the rate policies allow a change in `direction`.

@@ -158,3 +158,18 @@ fn r19_manual_change_starts_the_scale_down_cooldown() {
     assert_eq!(run.step(299, fresh("200")).desired.get(), 6);
     assert_eq!(run.step(1, fresh("200")).desired.get(), 2);
 }
+
+#[test]
+fn r24_summary_names_the_limit_that_ends_last() {
+    for (cooldown, name) in [(600, "cooldown"), (60, "window")] {
+        let mut policy = windowed();
+        policy.cooldown.down = Seconds::new(cooldown);
+        let mut history = decide(&policy, &observe(2, fresh("300")), &settled(2), at(0)).history;
+        history.record_change(change(2, 3, at(0), ChangeCause::Ours), &policy);
+        let held = decide(&policy, &observe(3, fresh("100")), &history, at(15));
+        assert!(held.limit().unwrap().cause.is_stabilization());
+        let summary = explain::summary(&held);
+        let end = explain::time(held.next_change.unwrap());
+        assert!(summary.contains(name) && summary.contains(&end), "{summary}");
+    }
+}
