@@ -270,7 +270,9 @@ async fn r42_only_a_scale_up_by_a_rate_has_advice_on_its_range() {
         })
         .await;
         let message = event.message.unwrap();
-        let range = message.strip_suffix(" is enough").and_then(|it| it.rsplit(' ').next());
+        let range = message
+            .split_once(" is enough, unless")
+            .and_then(|(it, _)| it.rsplit(' ').next());
         assert_eq!(
             (range, event.type_.as_deref()),
             (advised, Some("Normal")),

@@ -192,7 +192,7 @@ pub fn cause(cause: &Cause) -> String {
             }
         ),
         Cause::LongRange(advice) => format!(
-            "{} delays scale-ups; these series are scraped every {}, so {} is enough",
+            "{} delays scale-ups; these series are scraped every {}, so {} is enough, unless their values are pushed less often",
             range(advice.written),
             span(advice.scrape_interval),
             range(advice.advised)
