@@ -101,6 +101,13 @@ use crate::{Behavior, Metric, MetricAutoscalerStatus};
         priority = 1,
         json_path = ".status.conditions[?(@.type=='ScalingLimited')].reason",
         description = "Reason of the ScalingLimited condition: why the replica count differs from what the metrics recommend."
+    ),
+    printcolumn(
+        name = "Summary",
+        type_ = "string",
+        priority = 1,
+        json_path = ".status.summary",
+        description = "The latest decision, and its reasons."
     )
 )]
 #[serde(rename_all = "camelCase")]

@@ -248,8 +248,9 @@ async fn kubectl_get_adds_the_reason_columns_in_wide_output() {
     assert_eq!(row[..10], expected);
 
     let [header, row] = columns(&kubectl(&["get", "mas", "-n", &namespace, "-o", "wide"]).await);
-    assert_eq!(header[11..], ["REASON", "LIMIT"]);
-    assert_eq!(row[11..], ["ValidMetricFound", "CoolingDown"]);
+    assert_eq!(header[11..], ["REASON", "LIMIT", "SUMMARY"]);
+    assert_eq!(row[11..13], ["ValidMetricFound", "CoolingDown"]);
+    assert_eq!(row[13], status()["status"]["summary"]);
 }
 
 #[tokio::test]

@@ -191,13 +191,27 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
         let findings = findings(decision, step);
         return format!("{name}: {}{findings}{advice}", reading_of(step));
     }
-    format!("metric {}: {}{pods}{advice}", step.metric, reading_in(decision, step))
+    // "cannot be read" continues the sentence.
+    let colon = if matches!(step.reading, Reading::Failed(_)) {
+        ""
+    } else {
+        ":"
+    };
+    format!(
+        "metric {}{colon} {}{pods}{advice}",
+        step.metric,
+        reading_in(decision, step)
+    )
 }
 
 /// Explains that no metric is usable, with each metric's reading and the state of the fallback.
 pub(super) fn unread(decision: &Decision, since: Timestamp, floor: Option<Floor>) -> String {
     let readings = join(decision.metrics().map(|step| unusable(decision, step)));
-    let mut text = format!("no metric has been usable since {} ({readings})", time(since));
+    let mut text = if decision.metrics().len() == 1 {
+        format!("{readings}; unusable since {}", time(since))
+    } else {
+        format!("no metric has been usable since {} ({readings})", time(since))
+    };
     if let Some(floor) = floor {
         let words = format!("fallback.minReplicas ({})", floor.replicas);
         if floor.is_in_force(decision.at) {

@@ -271,7 +271,10 @@ fn r25_summary_at_zero_replicas_names_the_metric_and_its_state() {
     let since = explain::time(at(-60));
     assert_mentions(unprobed("0"), &[&since, "load: 0", "above 0", "mode: Paused"]);
     assert_mentions(unprobed("25"), &["0 to 3", "load: 25", "activationValue (0)"]);
-    assert_mentions(Reading::Failed(Failure::of(FailureClass::Unreachable)), &["no metric"]);
+    assert_mentions(
+        Reading::Failed(Failure::of(FailureClass::Unreachable)),
+        &["load", "unusable"],
+    );
 }
 
 #[test]

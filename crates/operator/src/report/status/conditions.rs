@@ -256,7 +256,12 @@ fn no_usable_metric(Decided { decision, seen, .. }: &Decided) -> String {
     } else {
         ""
     };
-    let cause = format!("no metric is usable{consequence}: {}", explain::metrics(decision));
+    let metrics = explain::metrics(decision);
+    let cause = if decision.metrics().len() == 1 {
+        format!("{metrics}{consequence}")
+    } else {
+        format!("no metric is usable{consequence}: {metrics}")
+    };
     let parts: Vec<&str> = seen.spec.flaws.iter().chain([&cause]).map(String::as_str).collect();
     parts.join("; ")
 }
