@@ -36,6 +36,9 @@ use crate::{CommandOutput, Output, formatted, prometheus, time};
 /// The annotation that silences rules for one autoscaler. Its value lists their names.
 const IGNORE: &str = "metricautoscaler.dev/lint-ignore";
 
+/// The remedy for a wrong `scaleTargetRef` of a `MetricAutoscaler`, which cannot be edited (R44).
+const RECREATE: &str = "delete the autoscaler, and apply it again with the right scaleTargetRef";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     #[command(flatten)]
@@ -204,10 +207,39 @@ impl<'a> Linter<'a> {
                 }
             }
         }
+        mistakes.extend(self.wrong_case(manifest));
         mistakes.extend(self.missing_target(manifest).await);
         self.checked += 1;
         findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         Ok(findings)
+    }
+
+    /// Reports a kind such as `deployment`. That is only a note for an HPA or KEDA, which accept it.
+    fn wrong_case(&mut self, manifest: &Manifest) -> Option<Mistake> {
+        const PLACE: &str = "/spec/scaleTargetRef/kind";
+        let written = manifest.object.pointer(PLACE)?.as_str()?;
+        let [_, proper, _] = manifest.target();
+        let better = if proper != written {
+            format!("kind: {proper}")
+        } else if written.starts_with(char::is_lowercase) {
+            "the kind as kubectl api-resources shows it".to_owned()
+        } else {
+            return None;
+        };
+        let [_, kind, name] = manifest.identity();
+        if kind != KIND {
+            self.notes.push(format!(
+                "{kind} {name}: in place of kind: {written}, a {KIND} needs {better}"
+            ));
+            return None;
+        }
+        let message =
+            format!("the kind {written} has the wrong case; if the autoscaler is already applied, {RECREATE}");
+        Some(
+            Mistake::new(Rule::Invalid, PLACE, message)
+                .better(better)
+                .guessed(proper == written),
+        )
     }
 
     /// Returns a mistake if the autoscaler is in a cluster that lacks its target.
@@ -223,7 +255,8 @@ impl<'a> Linter<'a> {
             Ok(false) => {
                 let message =
                     format!("the namespace has no {kind} {name}: check the name, the kind and the apiVersion");
-                Some(Mistake::new(Rule::TargetNotFound, "/spec/scaleTargetRef", message))
+                let better = (manifest.kind() == KIND).then(|| RECREATE.to_owned());
+                Some(Mistake::new(Rule::TargetNotFound, "/spec/scaleTargetRef", message).better(better))
             }
             Err(error) => {
                 self.warnings

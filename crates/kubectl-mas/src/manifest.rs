@@ -40,6 +40,22 @@ struct Origin {
 /// Namespace, kind and name.
 pub(crate) type Identity<'a> = [&'a str; 3];
 
+/// Corrects the case of a well-known kind of scale target. An HPA accepts `deployment`, but the operator does not.
+pub(crate) fn proper_kind(kind: &str) -> &str {
+    const KINDS: [&str; 6] = [
+        "Deployment",
+        "StatefulSet",
+        "ReplicaSet",
+        "ReplicationController",
+        "DeploymentConfig",
+        "Rollout",
+    ];
+    KINDS
+        .into_iter()
+        .find(|known| known.eq_ignore_ascii_case(kind))
+        .unwrap_or(kind)
+}
+
 /// Parses the objects in a file. A broken document is an error only if it mentions an autoscaler kind.
 pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<String>) -> Vec<Manifest> {
     let mut manifests = Vec::new();
@@ -109,7 +125,11 @@ impl Manifest {
     pub(crate) fn target(&self) -> Identity<'_> {
         let kind = self.object["spec"]["scaleTargetRef"]["kind"].as_str();
         let name = self.text("/spec/scaleTargetRef/name");
-        [self.text("/metadata/namespace"), kind.unwrap_or("Deployment"), name]
+        [
+            self.text("/metadata/namespace"),
+            kind.map_or("Deployment", proper_kind),
+            name,
+        ]
     }
 
     /// Returns whether the object is an autoscaler. An HPA that KEDA created does not count, because its `ScaledObject`

@@ -310,18 +310,18 @@ reasons! {
          minutes, or at the next evaluation if that is later.";
     /// The target does not exist.
     TARGET_NOT_FOUND = "TargetNotFound", CANNOT_ACT,
-        "Create the target, or create a MetricAutoscaler with the right scaleTargetRef.";
+        "Create the target. If its name is wrong, delete the autoscaler, and apply it again with the right scaleTargetRef, which cannot be edited.";
     /// The target is being deleted.
     TARGET_TERMINATING = "TargetTerminating", CANNOT_ACT, "Wait. If the deletion does not finish, check its finalizers.";
-    /// The target's kind has no scale subresource, or is not namespaced.
+    /// The target's kind is unknown or in the wrong case, has no scale subresource, or is not namespaced.
     TARGET_HAS_NO_SCALE = "TargetHasNoScale", CANNOT_ACT,
-        "Set scaleTargetRef to the object that owns the replicas, or give the custom resource a scale subresource.";
+        "Delete the autoscaler, and apply it again with the right kind, or with the object that owns the replicas, in scaleTargetRef. Or give the custom resource a scale subresource.";
     /// Another autoscaler scales the same target. The message names it.
     TARGET_CONFLICT = "TargetConflict", CANNOT_ACT,
         "Delete one of the two autoscalers, or set this one to mode: DryRun.";
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
-        "Name the owner in scaleTargetRef instead. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
+        "Delete the autoscaler, and apply it again with the owner in scaleTargetRef. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
     /// Another writer sets the replicas of the target. The message names that writer. The operator does not scale while
     /// a tool applies manifests that contain the replicas field. If a writer keeps undoing the operator's changes
     /// within 30 seconds plus one interval, the operator stops scaling for ten minutes, except to restore minReplicas.

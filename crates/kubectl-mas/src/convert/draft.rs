@@ -10,7 +10,7 @@ use autoscaler_api::{GROUP, KIND};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
 
-use crate::manifest::SCALED_OBJECT;
+use crate::manifest::{SCALED_OBJECT, proper_kind};
 
 /// The JSON pointer of the note on the dry run, which every draft has.
 pub(super) const MODE: &str = "/spec/mode";
@@ -56,6 +56,15 @@ impl Draft {
             MODE,
             "a dry run does not scale: keep the old autoscaler until you set mode: Active",
         );
+        if spec["scaleTargetRef"]["kind"]
+            .as_str()
+            .is_some_and(|kind| kind.starts_with(char::is_lowercase))
+        {
+            draft.note(
+                "/spec/scaleTargetRef",
+                "write the kind in the case that kubectl api-resources shows",
+            );
+        }
         name(metadata, "metadata.name")?;
         metadata::copy(&mut draft, metadata);
         for owner in metadata["ownerReferences"].as_array().into_iter().flatten() {
@@ -196,8 +205,8 @@ pub(crate) fn clean(value: &mut Value) {
     }
 }
 
-/// Converts a `scaleTargetRef`. Replaces an `apiVersion` that is missing or no longer served, because only the HPA
-/// tolerates that.
+/// Converts a `scaleTargetRef`. Corrects the case of the kind, and an `apiVersion` that is missing or no longer served,
+/// because only the HPA tolerates those.
 fn target(old: &Value) -> Result<Value> {
     ensure!(
         !old.is_null(),
@@ -208,7 +217,7 @@ fn target(old: &Value) -> Result<Value> {
         .as_str()
         .map(str::trim)
         .filter(|kind| !kind.is_empty())
-        .unwrap_or("Deployment");
+        .map_or("Deployment", proper_kind);
     let is_gone = |version: &&str| {
         ["", "v1", "apps", "extensions/v1beta1"].contains(version) || version.starts_with("apps/v1beta")
     };

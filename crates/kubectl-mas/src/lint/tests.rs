@@ -437,3 +437,16 @@ async fn r42_advised_range_covers_the_evaluation_interval() {
     let text = web("sum(rate(a_total[1m]))", "averageValue") + "  intervalSeconds: 300\n";
     assert_eq!(linted(&text).await, ["12 ShortRange sum(rate(a_total[5m]))"]);
 }
+
+#[tokio::test]
+async fn kind_in_lower_case_is_invalid_only_in_a_metric_autoscaler() {
+    assert_eq!(
+        linted(&valid().replace("Deployment", "deployment")).await,
+        ["6 Invalid kind: Deployment"]
+    );
+    let hpa = format!("---\n{HPA}  scaleTargetRef: {{apiVersion: apps/v1, kind: deployment, name: web}}");
+    assert_eq!(
+        linted(&(valid() + &hpa)).await,
+        ["6 TwoWriters until then, mode: DryRun"]
+    );
+}

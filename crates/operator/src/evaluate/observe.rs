@@ -424,7 +424,10 @@ impl From<TargetError> for Obstacle {
         let reason = match &error {
             TargetError::NotFound { .. } => reason::TARGET_NOT_FOUND,
             TargetError::Kind(
-                KindError::Unknown { .. } | KindError::NoScale { .. } | KindError::NotNamespaced { .. },
+                KindError::Unknown { .. }
+                | KindError::WrongCase { .. }
+                | KindError::NoScale { .. }
+                | KindError::NotNamespaced { .. },
             ) => reason::TARGET_HAS_NO_SCALE,
             TargetError::Forbidden(_) => reason::FORBIDDEN,
             TargetError::NotSynced { .. } => reason::WAITING_FOR_CACHE,

@@ -51,6 +51,12 @@ impl TargetKey {
         Self::new(&reference.api_version, &reference.kind, &reference.name)
     }
 
+    /// Returns whether an HPA or KEDA with this key scales `target`. They accept `kind: deployment`. A MetricAutoscaler
+    /// does not, so it must not block another one with such a key.
+    fn matches(&self, target: &Self) -> bool {
+        self.name == target.name && self.group == target.group && self.kind.eq_ignore_ascii_case(&target.kind)
+    }
+
     fn new(api_version: &str, kind: &str, name: &str) -> Self {
         let (group, _) = split_api_version(api_version);
         Self {
@@ -252,12 +258,12 @@ impl Conflicts {
         }
         let scaling = |claims: &Cache<Claim>| {
             claims.find(namespace, me.target.hash, |it| {
-                it.target == me.target && it.keeps_within.is_none()
+                it.target.matches(&me.target) && it.keeps_within.is_none()
             })
         };
         let disabled = |claims: &Cache<Claim>| {
             let name = claims.find(namespace, me.target.hash, |it| {
-                it.target == me.target && it.keeps_within.is_some()
+                it.target.matches(&me.target) && it.keeps_within.is_some()
             })?;
             Some((claims.get(namespace, &name)?.keeps_within?, name))
         };
@@ -290,7 +296,7 @@ impl Conflicts {
 
     /// Returns whether an HPA or KEDA may have scaled the target to zero.
     pub(crate) fn may_write_zero(&self, namespace: &str, me: &Contender) -> bool {
-        let scales_to_zero = |claim: &Claim| claim.target == me.target && claim.scales_to_zero;
+        let scales_to_zero = |claim: &Claim| claim.target.matches(&me.target) && claim.scales_to_zero;
         let kinds = [&self.horizontal_pod_autoscalers, &self.scaled_objects];
         kinds
             .iter()

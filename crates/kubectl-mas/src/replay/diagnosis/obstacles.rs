@@ -149,7 +149,7 @@ fn in_objects(choice: &Choice, recorded: Option<u32>, requests: Requests) -> Opt
         return Some(not_scaling(
             Severity::Critical,
             finding,
-            "correct scaleTargetRef, or delete the autoscaler",
+            "delete the autoscaler; if you need it, apply it again with the right scaleTargetRef",
         ));
     }
     if let Some(finding) = stopped(choice, recorded) {

@@ -125,8 +125,8 @@ fn check_unmanaged(
     {
         let message = format!(
             "{kind} {name} is managed by {} {}, which has set its replicas: if that owner sets only the initial count, \
-             set spec.ownerCheck: Disabled (for Flagger, see docs/guide/gitops.md); otherwise point scaleTargetRef at \
-             the owner",
+             set spec.ownerCheck: Disabled (for Flagger, see docs/guide/gitops.md); otherwise delete this autoscaler, \
+             and apply it again with the owner in scaleTargetRef",
             owner.kind, owner.name
         );
         (reason::TARGET_MANAGED, message)

@@ -6,6 +6,9 @@ use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::CallError;
 use crate::api_server::rbac::MissingPermission;
 
+/// The remedy for a wrong `scaleTargetRef`, which cannot be edited (R44).
+const RECREATE: &str = "delete this autoscaler, and apply it again with";
+
 /// The reason why a target cannot be read or scaled.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TargetError {
@@ -15,8 +18,8 @@ pub(crate) enum TargetError {
     SleepNotStored,
     /// The target does not exist.
     #[error("{kind} {name} does not exist{}", .similar.as_ref().map_or_else(
-        || ": correct spec.scaleTargetRef, or create it".to_owned(),
-        |similar| format!("; did you mean {similar}? Then correct spec.scaleTargetRef.name")
+        || format!(": create it, or {RECREATE} the right spec.scaleTargetRef"),
+        |similar| format!("; did you mean {similar}? Then {RECREATE} that spec.scaleTargetRef.name")
     ))]
     NotFound {
         /// The target's kind.
@@ -82,12 +85,23 @@ impl TargetError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum KindError {
     /// The API server does not serve the kind.
-    #[error("the API server serves no kind {kind} in {api_version}{}", successor(api_version))]
+    #[error(
+        "the API server serves no kind {kind} in {api_version}: unless its CRD is missing, {RECREATE} {} in spec.scaleTargetRef",
+        successor(api_version)
+    )]
     Unknown {
         /// The `apiVersion` from `scaleTargetRef`.
         api_version: String,
         /// The `kind` from `scaleTargetRef`.
         kind: String,
+    },
+    /// The API server serves the kind only in another case, which an HPA tolerates.
+    #[error("the kind {kind} must be written {served}: {RECREATE} that spec.scaleTargetRef.kind")]
+    WrongCase {
+        /// The `kind` from `scaleTargetRef`.
+        kind: String,
+        /// The kind as the API server spells it.
+        served: String,
     },
     /// The kind has no scale subresource.
     #[error("{kind} in {api_version} has no scale subresource")]
@@ -115,11 +129,11 @@ pub(crate) enum KindError {
     },
 }
 
-/// Returns migration advice if `api_version` is in the removed `extensions` group, and otherwise an empty string.
+/// Returns what to write in place of an unknown kind. The kinds of the removed group `extensions` are in `apps`.
 fn successor(api_version: &str) -> &'static str {
     if api_version.starts_with("extensions/") {
-        ": recreate the autoscaler with apps/v1 in scaleTargetRef"
+        "apps/v1"
     } else {
-        ""
+        "the right kind and apiVersion"
     }
 }

@@ -45,6 +45,10 @@ impl Kind {
         let (api_version, kind) = (wanted.api_version(), wanted.kind.clone());
         match served(client, guard, wanted).await {
             Ok(Some((resource, capabilities))) => {
+                if resource.kind != kind {
+                    let served = resource.kind;
+                    return Err(KindError::WrongCase { kind, served });
+                }
                 if capabilities.scope == Scope::Cluster {
                     return Err(KindError::NotNamespaced { api_version, kind });
                 }
@@ -125,7 +129,9 @@ async fn served(
         found => found?,
     };
     let resources = group.versions().flat_map(|version| group.versioned_resources(version));
-    let versions: Vec<_> = resources.filter(|(resource, _)| resource.kind == wanted.kind).collect();
+    let versions: Vec<_> = resources
+        .filter(|(resource, _)| resource.kind.eq_ignore_ascii_case(&wanted.kind))
+        .collect();
     // kube lists the most stable version first. One without a scale subresource lets the caller report that cause.
     let scalable = versions.iter().find(|(_, capabilities)| has_scale(capabilities));
     Ok(scalable.or(versions.first()).cloned())
