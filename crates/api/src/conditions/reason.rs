@@ -183,18 +183,18 @@ reasons! {
     /// The metrics recommend fewer replicas, but a higher recommendation within the stabilization window delays the
     /// scale-down.
     SCALE_DOWN_STABILIZED = "ScaleDownStabilized", &[(AbleToScale, True)],
-        "Wait until the window has passed. To scale down sooner, lower behavior.scaleDown.stabilizationWindowSeconds.";
+        "Wait until status.nextChangeTime. To scale down sooner, lower behavior.scaleDown.stabilizationWindowSeconds.";
     /// The metrics recommend more replicas, but a lower recommendation within the stabilization window delays the
     /// scale-up.
     SCALE_UP_STABILIZED = "ScaleUpStabilized", &[(AbleToScale, True)],
-        "Wait until the window has passed. To scale up sooner, lower behavior.scaleUp.stabilizationWindowSeconds.";
+        "Wait until status.nextChangeTime. To scale up sooner, lower behavior.scaleUp.stabilizationWindowSeconds.";
     /// The replica count is what the metrics recommend, or only a stabilization window delays the change. The
     /// `AbleToScale` condition shows which of the two applies.
     DESIRED_WITHIN_RANGE = "DesiredWithinRange", &[(ScalingLimited, False)], "";
     /// The operator has not evaluated the autoscaler yet, or there is nothing to evaluate.
     NOT_EVALUATED = "NotEvaluated",
         &[(Ready, Unknown), (ScalingActive, Unknown), (AbleToScale, Unknown), (ScalingLimited, Unknown)],
-        "Wait for one interval. If another condition is False, look at that one first.";
+        "Wait for one interval. If another condition is False, look at that one first. If nothing changes, check that the operator runs, and read its log.";
 
     /// The operator has just started, and has not yet loaded the target or the other autoscalers that may scale it.
     WAITING_FOR_CACHE = "WaitingForCache", &[(Ready, Unknown), (ScalingActive, Unknown), (AbleToScale, Unknown)],
@@ -205,7 +205,7 @@ reasons! {
     /// spec.mode is DryRun, or the operator runs with --max-mode=dryrun. The operator computes and reports the replica
     /// count, but does not write it.
     DRY_RUN = "DryRun", &[(Ready, True), (ScalingActive, False)],
-        "Compare desiredReplicas with currentReplicas. When you trust the decisions, set mode: Active. If the message \
+        "Compare desiredReplicas with currentReplicas. When you trust the decisions, set mode: Active in the manifest, and apply it. If the message \
          names --max-mode, the operator's administrator must raise that flag.";
     /// spec.mode is Paused, the annotation metricautoscaler.dev/paused-until names a later time, or the operator runs
     /// with --max-mode=paused. The operator reads no metrics and makes no decisions.
@@ -465,7 +465,7 @@ reasons! {
     SOURCE_NOT_CONFIGURED = "SourceNotConfigured", CANNOT_DECIDE, "Set or install what the message names. Only the administrator of the operator can add a source, or allow a namespace to use one.";
     /// The operator cannot connect to Prometheus.
     SOURCE_UNREACHABLE = "SourceUnreachable", CANNOT_DECIDE,
-        "Check that Prometheus runs. Then check network policies and DNS.";
+        "Check the URL in the setting that the message names, and that Prometheus runs. Then check network policies and DNS.";
     /// The source did not respond in time.
     SOURCE_TIMEOUT = "SourceTimeout", CANNOT_DECIDE,
         "Make the query cheaper with a recording rule, or make the interval longer.";
@@ -476,14 +476,14 @@ reasons! {
     SOURCE_UNAVAILABLE = "SourceUnavailable", CANNOT_DECIDE, "Check the pods of that source, and any proxy in front of it.";
     /// The source, or a proxy in front of it, returned an HTTP error.
     SOURCE_HTTP_ERROR = "SourceHTTPError", CANNOT_DECIDE,
-        "Check the HTTP status in the message. --prometheus-url may be wrong.";
+        "Check the HTTP status in the message. The source's URL may be wrong.";
     /// The query is not valid PromQL, or exceeds a limit of the operator. Or a metrics adapter has no such metric, or a
     /// pod lacks a container or a resource request. The message says which.
     QUERY_REFUSED = "QueryRefused", CANNOT_DECIDE, "Correct the metric. If it is a query, test it in Prometheus first.";
     /// Prometheus failed to run the query, for example because a join has several matches.
     QUERY_FAILED = "QueryFailed", CANNOT_DECIDE, "Try the query in Prometheus. Its error message gives the cause.";
     /// The response is not a Prometheus API response. It may be the login page of a proxy.
-    ANSWER_MALFORMED = "AnswerMalformed", CANNOT_DECIDE, "Check --prometheus-url, and the proxy in front of Prometheus.";
+    ANSWER_MALFORMED = "AnswerMalformed", CANNOT_DECIDE, "Check the source's URL, and the proxy in front of Prometheus.";
     /// The response is larger than the operator accepts.
     ANSWER_TOO_LARGE = "AnswerTooLarge", CANNOT_DECIDE,
         "Aggregate in the query. The result must be one series, or with perPod one series for each pod.";
@@ -506,7 +506,7 @@ reasons! {
         "The usual cause is a division by zero. Change the query to avoid it, or set whenNaN: Zero.";
     /// The query returns several series where one is expected.
     METRIC_TOO_MANY_SERIES = "MetricTooManySeries", CANNOT_DECIDE,
-        "Aggregate in the query with sum, max or avg. With perPod, aggregate by namespace and pod.";
+        "Aggregate in the query with sum, or with max for a latency or for copies of one total. With perPod, aggregate by namespace and pod.";
     /// The newest sample of the metric is older than maxSampleAgeSeconds.
     METRIC_STALE = "MetricStale", CANNOT_DECIDE, "Find out why the source collects no new samples.";
     /// The result covers only part of the load. The target can scale up, but not down.
