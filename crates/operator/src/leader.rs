@@ -296,6 +296,14 @@ impl Elector {
                 );
                 self.observe(Some(lease));
             }
+            Err(error) if error.code() == Some(404) => {
+                let namespace = &self.settings.namespace;
+                tracing::warn!(
+                    "cannot become the leader, because the Lease's namespace does not exist: set --lease-namespace, or \
+                     run kubectl create namespace {namespace}"
+                );
+                self.back_off().await;
+            }
             Err(error) => self.handle_failure(&error).await,
         }
     }
@@ -335,10 +343,16 @@ impl Elector {
 
     /// Handles a failed request: reads the Lease again if it has changed, and otherwise backs off.
     async fn handle_failure(&mut self, error: &CallError) {
-        if has_changed(error) && self.fetch().await.is_ok() {
+        // An admission webhook can respond with the same codes, so check that the Lease really differs.
+        let known = self.observed.as_ref().and_then(LeaseObservation::lease).cloned();
+        if has_changed(error) && self.fetch().await.is_ok_and(|live| live != known) {
             return;
         }
         log_failure(error);
+        self.back_off().await;
+    }
+
+    async fn back_off(&mut self) {
         self.failures = self.failures.saturating_add(1);
         let retry_after = self.settings.timing.retry_after();
         tokio::time::sleep(backoff(retry_after, self.failures, &self.settings.identity)).await;

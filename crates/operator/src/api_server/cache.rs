@@ -284,7 +284,7 @@ fn key(object: &DynamicObject) -> Option<(String, String)> {
 }
 
 /// Returns the HTTP status code of a watch error, if it has one.
-fn code(error: &watcher::Error) -> Option<u16> {
+pub(crate) fn code(error: &watcher::Error) -> Option<u16> {
     let (watcher::Error::InitialListFailed(kube::Error::Api(status))
     | watcher::Error::WatchStartFailed(kube::Error::Api(status))
     | watcher::Error::WatchFailed(kube::Error::Api(status))

@@ -11,9 +11,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::api_server::resources;
 use crate::api_server::snapshot::{Key, Snapshot};
 use crate::api_server::watcher::ResilientWatcher;
+use crate::api_server::{cache, resources};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::spec::limited_mode;
 use crate::context::Context;
@@ -81,7 +81,14 @@ impl Supervisor {
                     }
                     Err(error) => {
                         self.progress.note_watch_failed();
-                        tracing::warn!(%error, "failed to watch autoscalers");
+                        if cache::code(&error) == Some(404) {
+                            tracing::warn!(
+                                "failed to watch autoscalers, because their CRD is not installed: in a clone of the \
+                                 repository, run kubectl apply -f crds/"
+                            );
+                        } else {
+                            tracing::warn!(%error, "failed to watch autoscalers");
+                        }
                     }
                 },
                 Some(_) = self.tasks.join_next() => {}

@@ -200,6 +200,7 @@ impl Conflicts {
                 }
                 // Record the failure, because no autoscaler may act until it is known whether KEDA is installed.
                 Err(error) => {
+                    tracing::warn!(%error, "failed to find out whether KEDA is installed");
                     self.scaled_objects.record_unavailable(error.to_string());
                     KEDA_RETRY_DELAY
                 }
