@@ -5,8 +5,20 @@
 
 pub mod proxy;
 
+use std::env;
+use std::ffi::OsStr;
+
 use kube::Config;
 use kube::config::{ExecAuthCluster, Kubeconfig, KubeconfigError};
+
+/// Merges the files in a value of `KUBECONFIG`. Like kubectl, skips those that do not exist. Returns `None` if none does.
+pub fn read_listed(list: &OsStr) -> Result<Option<Kubeconfig>, KubeconfigError> {
+    let mut merged: Option<Kubeconfig> = None;
+    for path in env::split_paths(list).filter(|path| path.exists()) {
+        merged = Some(merged.unwrap_or_default().merge(Kubeconfig::read_from(path)?)?);
+    }
+    Ok(merged)
+}
 
 /// Returns the configuration of the named context, or else of the current one.
 pub fn load(kubeconfig: &Kubeconfig, context: Option<&str>) -> Result<Config, KubeconfigError> {

@@ -104,7 +104,8 @@ pub struct Args {
     #[arg(long, env = "CLUSTER_DOMAIN", default_value = "cluster.local", value_parser = StringValueParser::new().map(|text| domain(&text)))]
     pub cluster_domain: String,
 
-    /// Kubeconfig file. Defaults to the pod's service account. To try the operator on your own machine, forward the
+    /// Kubeconfig file, or several separated by colons. Defaults to the pod's service account, and never to
+    /// `~/.kube/config`. To try the operator on your own machine, forward the
     /// port of Prometheus, and run `make install run PROMETHEUS_URL=http://localhost:9090`. Do not do this beside an
     /// operator whose Lease is in another namespace, because both would act as the leader.
     #[arg(long, env = "KUBECONFIG")]

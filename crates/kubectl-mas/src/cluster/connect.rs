@@ -75,17 +75,12 @@ impl Flags {
         Ok(self.listed_kubeconfig()?.or_else(|| Kubeconfig::read().ok()))
     }
 
-    /// Reads the files that `--kubeconfig` or `KUBECONFIG` names. Like kubectl, skips those in `KUBECONFIG` that do not
-    /// exist.
+    /// Reads the files that `--kubeconfig` or `KUBECONFIG` names.
     fn listed_kubeconfig(&self) -> Result<Option<Kubeconfig>> {
-        let listed = env::var_os("KUBECONFIG").unwrap_or_default();
-        let listed: Vec<PathBuf> = env::split_paths(&listed).filter(|path| path.exists()).collect();
-        let files = self.kubeconfig.clone().map_or(listed, |path| vec![path]);
-        if files.is_empty() {
-            return Ok(None);
-        }
-        let merge = |all: Kubeconfig, path| all.merge(Kubeconfig::read_from(path)?);
-        Ok(Some(files.iter().try_fold(Kubeconfig::default(), merge)?))
+        Ok(match &self.kubeconfig {
+            Some(path) => Some(Kubeconfig::read_from(path)?),
+            None => autoscaler_kubeconfig::read_listed(&env::var_os("KUBECONFIG").unwrap_or_default())?,
+        })
     }
 }
 

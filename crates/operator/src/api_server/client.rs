@@ -56,7 +56,9 @@ pub enum ClientError {
     #[error("failed to read the kubeconfig")]
     Kubeconfig(#[source] Box<KubeconfigError>),
     /// `--kubeconfig` is not set, and the in-cluster configuration is unavailable.
-    #[error("failed to find the API server: set --kubeconfig, or run in a pod with a service account")]
+    #[error(
+        "failed to find the API server: pass a file such as --kubeconfig ~/.kube/config, or run in a pod with a service account"
+    )]
     InCluster(#[source] InClusterError),
     /// The certificates or credentials are unusable.
     #[error("failed to create a client for the API server")]
@@ -66,13 +68,23 @@ pub enum ClientError {
 /// Loads the API server's address and the credentials from a kubeconfig file, or else from the pod's service account.
 pub(crate) fn config(kubeconfig: Option<&Path>) -> Result<Config, ClientError> {
     let mut config = match kubeconfig {
-        Some(path) => Kubeconfig::read_from(path)
+        Some(path) => read(path)
             .and_then(|file| autoscaler_kubeconfig::load(&file, None))
             .map_err(|error| ClientError::Kubeconfig(Box::new(error)))?,
         None => Config::incluster().map_err(ClientError::InCluster)?,
     };
     config.headers.push((USER_AGENT, HeaderValue::from_static(AGENT)));
     Ok(config)
+}
+
+/// Reads one kubeconfig file, or a list of them. The name of a single file may contain the list's separator.
+fn read(path: &Path) -> Result<Kubeconfig, KubeconfigError> {
+    if !path.exists()
+        && let Some(merged) = autoscaler_kubeconfig::read_listed(path.as_os_str())?
+    {
+        return Ok(merged);
+    }
+    Kubeconfig::read_from(path)
 }
 
 /// Creates a client with its own connection pool.
