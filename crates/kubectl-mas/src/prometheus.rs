@@ -166,14 +166,11 @@ pub(crate) fn to_error(Refusal { failure, words, .. }: Refusal) -> Error {
         .map(|status| format!(" (HTTP {status})"))
         .unwrap_or_default();
     match (failure.class, words) {
-        (FailureClass::Unreachable, _) if failure.detail.is_some() => {
-            anyhow!(
-                "the certificate of Prometheus was rejected: check its host name, its expiry date and --prometheus-ca-file"
-            )
-        }
         (FailureClass::Unreachable, _) => {
+            let why = failure.detail.map(|why| format!(" ({why})")).unwrap_or_default();
             anyhow!(
-                "Prometheus cannot be reached: check --prometheus and any proxy variables; name a Prometheus inside the cluster as NAMESPACE/SERVICE:PORT"
+                "Prometheus cannot be reached{why}: check --prometheus, --prometheus-ca-file and any proxy variables; \
+                 name a Prometheus inside the cluster as NAMESPACE/SERVICE:PORT"
             )
         }
         (FailureClass::Unauthorized, _) => {

@@ -340,7 +340,7 @@ impl Requests {
             Err(failure) => Err(failure),
         };
         record.end(&result);
-        result
+        result.map_err(|failure| self.source.with_url_hint(failure))
     }
 
     fn read(&self, text: &str, raw: &Raw) -> Fetched {

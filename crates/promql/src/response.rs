@@ -273,10 +273,8 @@ fn class(status: u16, error_type: &str) -> FailureClass {
 fn unexplained(status: u16) -> Failure {
     let failure = Failure::of(class_of_status(status)).with_status(status);
     match status {
-        300..400 => {
-            failure.because("the source responds with a redirect: set PROMETHEUS_URL to the address of the API itself")
-        }
-        400 | 404 => failure.because("this is not a Prometheus API: check scheme, port and path of PROMETHEUS_URL"),
+        300..400 => failure.because("the source responds with a redirect, so its URL is not that of the API itself"),
+        400 | 404 => failure.because("this is not a Prometheus API, so the scheme, port or path of the URL is wrong"),
         _ => failure,
     }
 }

@@ -5,10 +5,10 @@
 //! or client certificate needs no restart.
 
 use std::error::Error;
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use autoscaler_core::{Failure, FailureClass};
 use futures::future::BoxFuture;
@@ -17,14 +17,15 @@ use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
 use reqwest::Response;
 use reqwest::header::{ACCEPT_ENCODING, DATE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
-use rustls::CertificateError;
 
 mod config;
 mod connection;
 mod files;
+mod unreachable;
 
 use config::Settings;
 use connection::{Connection, Connections};
+use unreachable::not_sent;
 
 /// The longest URL that is sent with GET. Longer queries use POST, because proxies reject request lines above 8 KiB
 /// (nginx's `large_client_header_buffers`). GET is preferred, because some gateways need a further permission for POST.
@@ -39,6 +40,8 @@ pub const NAMESPACE: &str = "{namespace}";
 pub struct SourceConfig {
     /// The base URL. Its path is kept as the prefix of the API.
     pub url: String,
+    /// The setting that holds the URL, as messages name it.
+    pub url_setting: &'static str,
     /// The file with the token that is sent as `Authorization: Bearer …`.
     pub bearer_token_file: Option<PathBuf>,
     /// The file with the only CAs to trust. Without it, the system's CAs are trusted, or the built-in public CAs if the
@@ -78,6 +81,7 @@ impl SourceConfig {
     pub fn new(url: impl Into<String>) -> Self {
         Self {
             url: url.into(),
+            url_setting: "the source's URL",
             bearer_token_file: None,
             certificate_authority_file: None,
             client_certificate: None,
@@ -226,6 +230,16 @@ impl Source {
     /// Returns the maximum number of concurrent requests.
     pub(crate) fn max_concurrent(&self) -> usize {
         self.settings.max_concurrent
+    }
+
+    /// Adds the setting that holds the URL to a failure that a wrong URL explains.
+    pub(crate) fn with_url_hint(&self, failure: Failure) -> Failure {
+        let (FailureClass::Unreachable | FailureClass::HttpStatus, Some(cause)) = (failure.class, &failure.detail)
+        else {
+            return failure;
+        };
+        let detail = format!("{cause}; check {}", self.settings.url_setting);
+        failure.because(detail)
     }
 
     /// Returns whether a header or parameter depends on the autoscaler's namespace.
@@ -399,35 +413,4 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     }
     let at = |text: &str| rfc2822::parse(text).ok().map(|at| at.timestamp());
     at(value)?.duration_since(at(text(DATE)?)?).try_into().ok()
-}
-
-/// Classifies a request that got no response. A connection that was closed early also counts as unreachable.
-fn not_sent(cause: Option<&reqwest::Error>) -> Failure {
-    if let Some(flaw) = cause.and_then(|cause| certificate_problem(cause)) {
-        return Failure::of(FailureClass::Unreachable).because(format!("the certificate of the source {flaw}"));
-    }
-    let timed_out = cause.is_some_and(|error| error.is_timeout() && !error.is_connect());
-    Failure::of(if timed_out {
-        FailureClass::Timeout
-    } else {
-        FailureClass::Unreachable
-    })
-}
-
-/// Describes the problem with the source's certificate, if such a problem caused the error.
-fn certificate_problem(error: &(dyn Error + 'static)) -> Option<&'static str> {
-    if let Some(rustls::Error::InvalidCertificate(flaw)) = error.downcast_ref() {
-        return Some(match flaw {
-            CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has expired",
-            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-                "is not valid for the host in its URL"
-            }
-            _ => "is not trusted: configure the CA file of its issuer",
-        });
-    }
-    // `io::Error::source` skips the error that it wraps, so use `get_ref`.
-    match error.downcast_ref().and_then(io::Error::get_ref) {
-        Some(wrapped) => certificate_problem(wrapped),
-        None => certificate_problem(error.source()?),
-    }
 }

@@ -180,6 +180,7 @@ impl Fields {
             _ => return Err("set both clientCertificateFile and clientKeyFile, or neither".to_owned()),
         };
         Ok(SourceConfig {
+            url_setting: "this source's url in the operator's sources file",
             headers: self.headers.into_iter().collect(),
             query_parameters: self.parameters.into_iter().collect(),
             bearer_token_file: self.bearer_token_file.map(resolve),

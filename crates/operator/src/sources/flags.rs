@@ -16,6 +16,7 @@ pub(super) fn limited(url: String, args: &Args) -> SourceConfig {
 /// Returns the configuration of the default source, or `None` if `--prometheus-url` is not set.
 pub(super) fn config(args: &Args) -> Option<SourceConfig> {
     let mut config = limited(args.prometheus_url.clone()?, args);
+    config.url_setting = "the operator's PROMETHEUS_URL, or prometheus.url in the chart";
     config.bearer_token_file.clone_from(&args.prometheus_bearer_token_file);
     config.certificate_authority_file.clone_from(&args.prometheus_ca_file);
     config.client_certificate = args

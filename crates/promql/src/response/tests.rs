@@ -210,10 +210,7 @@ fn errors_without_a_prometheus_error_body_are_classified_by_http_status() {
 fn error_for_status_302_400_or_404_suggests_checking_the_url() {
     for status in [302, 400, 404] {
         let failure = parse(status, b"404 page not found").unwrap_err();
-        assert!(
-            failure.detail.is_some_and(|detail| detail.contains("PROMETHEUS_URL")),
-            "{status}"
-        );
+        assert!(failure.detail.is_some_and(|detail| detail.contains("URL")), "{status}");
     }
 }
 

@@ -24,6 +24,7 @@ const ENDINGS: [&str; 5] = ["/api/v1/query", "/api/v1/query_range", "/api/v1", "
 /// A validated [`SourceConfig`].
 pub(super) struct Settings {
     pub(super) url: Url,
+    pub(super) url_setting: &'static str,
     pub(super) bearer_token_file: Option<PathBuf>,
     pub(super) certificate_authority_file: Option<PathBuf>,
     pub(super) client_certificate: Option<ClientCertificate>,
@@ -51,6 +52,7 @@ impl Settings {
     pub(super) fn new(config: SourceConfig) -> Result<Self, SourceError> {
         let SourceConfig {
             url,
+            url_setting,
             bearer_token_file,
             certificate_authority_file,
             client_certificate,
@@ -74,6 +76,7 @@ impl Settings {
         Ok(Self {
             uses_proxy_variables: uses_proxy_variables && !is_loopback(&url),
             url,
+            url_setting,
             has_tenants: headers
                 .iter()
                 .chain(&query_parameters)

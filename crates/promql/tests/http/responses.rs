@@ -134,8 +134,29 @@ async fn a_source_that_refuses_connections_is_unreachable() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     drop(listener);
-    let reading = client(SourceConfig::new(url)).read(&query("m"), long_deadline()).await;
-    assert_eq!(reading, failed(FailureClass::Unreachable, None));
+    assert_unreachable(url, "refused").await;
+}
+
+#[tokio::test]
+async fn unreachable_source_names_a_wrong_scheme_and_an_unknown_host() {
+    let server = Fake::responding(200, number("42")).await;
+    assert_unreachable(server.url().replace("http:", "https:"), "TLS").await;
+    // The label is too long for DNS, so the resolver fails without sending a request.
+    assert_unreachable(format!("http://{}.invalid", "a".repeat(64)), "host name").await;
+}
+
+async fn assert_unreachable(url: String, cause: &str) {
+    let config = SourceConfig {
+        url_setting: "THE_SETTING",
+        ..SourceConfig::new(url)
+    };
+    let reading = client(config).read(&query("m"), long_deadline()).await;
+    let Reading::Failed(failure) = reading else {
+        panic!("{reading:?}")
+    };
+    assert_eq!((failure.class, failure.status), (FailureClass::Unreachable, None));
+    let detail = failure.detail.unwrap();
+    assert!(detail.contains(cause) && detail.contains("THE_SETTING"), "{detail}");
 }
 
 /// Starts a server that writes `text` to each connection and then closes it. Returns its URL.
@@ -155,8 +176,7 @@ async fn hanging_up(text: String) -> String {
 #[tokio::test]
 async fn source_counts_as_unreachable_if_it_closes_the_connection_without_responding() {
     let url = hanging_up(String::new()).await;
-    let reading = client(SourceConfig::new(url)).read(&query("m"), long_deadline()).await;
-    assert_eq!(reading, failed(FailureClass::Unreachable, None));
+    assert_unreachable(url, "cannot be reached").await;
 }
 
 #[tokio::test]
