@@ -99,7 +99,8 @@ impl Report {
             name: object.name_any(),
             replicas: status.current_replicas,
             last_change: status.decisions.pop(),
-            is_blocked: status.desired_replicas.is_none(),
+            is_blocked: status.desired_replicas.is_none()
+                || status.summary.as_ref().is_some_and(|it| it.starts_with("not scaling")),
             summary: status.summary,
             problems,
         }

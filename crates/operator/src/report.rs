@@ -56,6 +56,10 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     let accepted = autoscaler.status.accepted();
     let unaccepted = autoscaler.status.unaccepted();
     let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());
+    // A membership check may already have stored the conditions, and a new summary alone would not be written.
+    if autoscaler.has_members() && status::names_obstacle(&accepted) != status::names_obstacle(&next) {
+        autoscaler.status.mark_pending();
+    }
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);
     log(autoscaler, acted, &changes);
     gauge(context, autoscaler, acted, &next.conditions);

@@ -4,6 +4,7 @@ mod busy_pods;
 mod cap;
 mod change;
 mod conditions;
+mod members;
 mod planning;
 
 use autoscaler_api::Mode;
@@ -45,6 +46,9 @@ pub(crate) fn after(
     planning::update(&mut status, autoscaler, acted, now);
     busy_pods::update(&mut status, autoscaler, acted, now);
     cap::update(&mut status, autoscaler, acted, now);
+    if let Some(decided) = acted.decided() {
+        members::update(&mut status, &autoscaler.membership, decided);
+    }
     set_membership(&mut status, autoscaler, now);
     status.observed_generation = Some(autoscaler.snapshot.generation);
     status.observed_at = Some(time(now));
@@ -123,12 +127,23 @@ fn members(status: &MetricAutoscalerStatus) -> Option<&str> {
         return Some(&found.message);
     }
     let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
-    if condition(ConditionType::ScalingActive)?.status != "True" || status.desired_replicas == status.current_replicas {
+    if condition(ConditionType::ScalingActive)?.status != "True"
+        || names_obstacle(status)
+        || status.desired_replicas == status.current_replicas
+    {
         return None;
     }
     let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
     let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
     Some(&for_members.into_iter().filter_map(condition).find(is_held)?.message)
+}
+
+/// Returns whether the summary gives an obstacle instead of a decision.
+pub(crate) fn names_obstacle(status: &MetricAutoscalerStatus) -> bool {
+    status
+        .summary
+        .as_ref()
+        .is_some_and(|summary| summary.starts_with(NOT_SCALING))
 }
 
 fn decided_status(

@@ -16,10 +16,9 @@ use autoscaler_api::conditions::{
 };
 use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
-use autoscaler_core::membership::Operation;
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::removal::Delay;
-use autoscaler_core::{Decision, Direction, Limit, LimitCause, Reading, explain};
+use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -34,7 +33,7 @@ use crate::evaluate::observe::Blocked;
 use crate::workload::scale_target::TargetError;
 
 /// The reasons of `ScalingLimited` that cause a warning event.
-const LIMITED_BY_METRIC: [&str; 2] = [
+pub(super) const LIMITED_BY_METRIC: [&str; 2] = [
     reason::SCALE_DOWN_BLOCKED_BY_METRIC,
     reason::SCALE_DOWN_LIMITED_BY_METRIC,
 ];
@@ -108,12 +107,7 @@ pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, a
     let findings = match acted {
         Acted::Blocked { blocked, .. } => blocked_findings(blocked),
         Acted::Decided { decided, effect } => {
-            let mut limited = scaling_limited(decided);
-            if LIMITED_BY_METRIC.contains(&limited.1)
-                && leave_explains_missing_data(&autoscaler.membership, &decided.decision)
-            {
-                limited.1 = reason::AWAITING_SAMPLES;
-            }
+            let limited = scaling_limited(decided);
             let able = able_to_scale(conditions, &autoscaler.membership, decided, effect, &limited);
             [
                 (ConditionType::Ready, ready(decided)),
@@ -124,16 +118,6 @@ pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, a
         }
     };
     set(conditions, findings, &autoscaler.snapshot, now);
-}
-
-/// Returns whether a leave can explain incomplete metrics. After the commit, a member may stop while its pod is still
-/// Ready. If the data is still incomplete when the leave ends, the warning follows then.
-fn leave_explains_missing_data(membership: &MembershipState, decision: &Decision) -> bool {
-    let is_committed = membership.leaving().is_some() && !membership.operation().is_some_and(Operation::can_abort);
-    is_committed
-        && !decision
-            .metrics()
-            .any(|step| matches!(step.reading, Reading::Failed(_)))
 }
 
 /// Sets the two membership conditions, or removes them if there is no membership report.

@@ -1,0 +1,62 @@
+//! Corrects the messages about a decision where the members, and not that decision, determine what happens.
+
+use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
+use autoscaler_api::status::MAX_SUMMARY;
+use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_core::membership::Operation;
+use autoscaler_core::{Decision, Reading};
+
+use super::conditions::LIMITED_BY_METRIC;
+use crate::autoscaler::NOT_SCALING;
+use crate::autoscaler::membership::MembershipState;
+use crate::evaluate::decide::Decided;
+
+/// Rewrites the summary and the messages of the conditions. No condition changes its status.
+pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &MembershipState, decided: &Decided) {
+    let Decided { decision, seen, .. } = decided;
+    if let Some(cause) = obstacle(membership) {
+        // A dry run exists to show its decision.
+        if seen.mode == Mode::Active {
+            status.summary = Some(clip(format!("{NOT_SCALING}{cause}"), MAX_SUMMARY));
+        }
+        for condition in &mut status.conditions {
+            let is_ready = condition.type_ == ConditionType::Ready.as_str();
+            let fact = match condition.reason.as_str() {
+                reason::VALID_METRIC_FOUND | reason::DRY_RUN if is_ready => "the metrics can be read".to_owned(),
+                reason::READY_FOR_NEW_SCALE => "no stabilization window holds the replicas".to_owned(),
+                reason::DESIRED_WITHIN_RANGE => format!("the desired replica count is {}", decision.desired),
+                _ => continue,
+            };
+            condition.message = format!("{fact}, but no member can join or leave; see the MembershipHealthy condition");
+        }
+    } else if leave_explains_missing_data(membership, decision)
+        && let Some(limited) = status
+            .conditions
+            .iter_mut()
+            .find(|it| LIMITED_BY_METRIC.contains(&it.reason.as_str()))
+    {
+        reason::AWAITING_SAMPLES.clone_into(&mut limited.reason);
+        "samples are missing while a member leaves, which does not delay the leave".clone_into(&mut limited.message);
+        // The description of the leave follows.
+        status.summary = Some("a member is leaving".to_owned());
+    }
+}
+
+/// Returns why no operation can begin, if a permission, the profile or a credential is missing or wrong.
+fn obstacle(membership: &MembershipState) -> Option<&str> {
+    let report = membership.report()?;
+    match (&report.healthy, &report.stable) {
+        ((Status::False, _, cause), (_, reason::NOT_PROBED, _)) if !membership.is_busy() => Some(cause),
+        _ => None,
+    }
+}
+
+/// Returns whether a leave can explain incomplete metrics. After the commit, a member may stop while its pod is still
+/// Ready. If the data is still incomplete when the leave ends, the warning follows then.
+fn leave_explains_missing_data(membership: &MembershipState, decision: &Decision) -> bool {
+    let is_committed = membership.leaving().is_some() && !membership.operation().is_some_and(Operation::can_abort);
+    is_committed
+        && !decision
+            .metrics()
+            .any(|step| matches!(step.reading, Reading::Failed(_)))
+}
