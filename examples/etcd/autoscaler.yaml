@@ -13,7 +13,7 @@ spec:
   - name: sent-bytes
     prometheus:
       # Bytes a second that all members together send to clients: lists and watches, which each member serves by itself.
-      query: sum(rate(etcd_network_client_grpc_sent_bytes_total{namespace="default"}[1m]))
+      query: sum(rate(etcd_network_client_grpc_sent_bytes_total{namespace="default"}[2m]))
     target:
       averageValue: 10M
   cooldown:

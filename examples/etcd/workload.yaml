@@ -17,7 +17,7 @@ data:
   # With TLS, all members share a certificate for *.etcd.NAMESPACE.svc.cluster.local, with the usages `server auth` and
   # `client auth`. Mount its Secret into both containers at /etc/etcd-tls, and let CLIENT_URL and LISTEN_CLIENT_URL begin with
   # https. Port 2381 needs no certificate: add it to the container and to the Service etcd, and use it in readinessProbe and
-  # scrape.yaml. Then uncomment these lines:
+  # extras/scrape.yaml. Then uncomment these lines:
   #   client-transport-security: {client-cert-auth: true, trusted-ca-file: /etc/etcd-tls/ca.crt,
   #     cert-file: /etc/etcd-tls/tls.crt, key-file: /etc/etcd-tls/tls.key}
   #   listen-metrics-urls: http://0.0.0.0:2381

@@ -1,7 +1,7 @@
 # metrics-app exports the gauge fake_load. nginx has no metrics of its own, and scales on that gauge too.
 # Neither has spec.replicas: the autoscalers own those numbers.
 #
-# The number is the sinusoid that load.yaml describes, and 0 without it.
+# The number is the sinusoid that extras/load.yaml describes, and 0 without it.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -12,7 +12,7 @@ spec:
   queue:
     # With arrivals, this includes the jobs in progress.
     waiting: sum(queue_unfinished_jobs{namespace="default",job="queue"})
-    arrivals: sum(rate(queue_received_jobs_total{namespace="default",job="queue"}[1m]))
+    arrivals: sum(rate(queue_received_jobs_total{namespace="default",job="queue"}[2m]))
     jobSeconds: 2
     drainSeconds: 60
   cooldown:

@@ -13,7 +13,7 @@ spec:
   - name: messages
     prometheus:
       # Messages that all nodes together receive in a second.
-      query: sum(rate(rabbitmq_global_messages_received_total{namespace="default"}[1m]))
+      query: sum(rate(rabbitmq_global_messages_received_total{namespace="default"}[2m]))
     target:
       averageValue: 2k
   cooldown:

@@ -16,7 +16,7 @@ spec:
       # scrapes of up to a minute. Before VerneMQ 2.0, the metric is called mqtt_publish_received.
       query: sum(rate(vernemq_mqtt_publish_received{namespace="default"}[4m]))
     target:
-      # Messages a second for each broker. This value suits load.yaml: replace it with what one of your brokers can take.
+      # Messages a second for each broker. This value suits extras/load.yaml: replace it with what one of your brokers can take.
       averageValue: 4
   cooldown:
     scaleUpSeconds: 30

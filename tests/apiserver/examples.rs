@@ -63,14 +63,8 @@ fn every_example_has_all_its_files_and_a_test() {
         let entries = fs::read_dir(directory).unwrap();
         entries.map(|entry| name(&entry.unwrap().path())).collect()
     };
-    let required_files = [
-        "README.md",
-        "autoscaler.yaml",
-        "load.yaml",
-        "scrape-config.yaml",
-        "scrape.yaml",
-        "workload.yaml",
-    ];
+    let required_files = ["README.md", "autoscaler.yaml", "extras", "workload.yaml"];
+    let extras = ["load.yaml", "scrape-config.yaml", "scrape.yaml"];
     let tested = [
         "etcd",
         "fake-load",
@@ -83,6 +77,11 @@ fn every_example_has_all_its_files_and_a_test() {
         "vernemq-publish-rate",
     ];
     for case in tested {
+        assert_eq!(
+            names(&example::directory().join(case).join("extras")),
+            extras.map(str::to_owned).into(),
+            "{case}"
+        );
         assert_eq!(
             names(&example::directory().join(case)),
             required_files.map(str::to_owned).into(),

@@ -69,7 +69,7 @@ async fn interrupted_jobs(ns: &TestNamespace, patches: &str) -> usize {
         .await;
     wait_available(ns, "job-worker", 8).await;
     installation.wait_result(&total("up"), |targets| targets >= 9.0).await;
-    let (name, load) = file("load.yaml");
+    let (name, load) = file("extras/load.yaml");
     let load = load.replace("600/60/240/120/600/180/90/300", "120/15/45/25/120/35/55/65");
     apply(ns, &[(name, load)], IMAGES).await;
     installation
@@ -88,12 +88,17 @@ async fn interrupted_jobs(ns: &TestNamespace, patches: &str) -> usize {
 
 async fn workers_sleep_and_wake(ns: &TestNamespace) {
     ns.wait_status_contains("job-worker", "<Asleep>").await;
-    apply(ns, &[("load.yaml", read(ns, "long-jobs", "load.yaml"))], IMAGES).await;
+    apply(
+        ns,
+        &[("extras/load.yaml", read(ns, "long-jobs", "extras/load.yaml"))],
+        IMAGES,
+    )
+    .await;
     wait_available(ns, "job-worker", 8).await;
 }
 
 async fn llm_follows_its_requests(ns: &TestNamespace) {
-    let files = ["workload.yaml", "autoscaler.yaml", "load.yaml"];
+    let files = ["workload.yaml", "autoscaler.yaml", "extras/load.yaml"];
     let files = files.map(|file| (file, read(ns, "llm-server", file).replace("sleep(60)", "sleep(15)")));
     apply(ns, &files, &[IMAGES, SOON].concat()).await;
     wait_available(ns, "llm", 3).await;

@@ -49,10 +49,10 @@ async fn m8_etcd_scales_from_3_to_5_to_3_and_through_a_short_pulse_without_losin
         let revisions = Revisions::watch(plane, &ns.namespace, "etcd").await.unwrap();
         let cycle = async {
             // Each of the four readers gets 500 kB/s, ten times what the scale-up needs.
-            let load = read(ns, "etcd", "load.yaml");
+            let load = read(ns, "etcd", "extras/load.yaml");
             let limited = load.replace("curl --silent --output", "curl --silent --limit-rate 500k --output");
             assert_ne!(load, limited, "load.yaml has no curl command to limit");
-            apply(ns, &[("load.yaml", limited)], IMAGES).await;
+            apply(ns, &[("extras/load.yaml", limited)], IMAGES).await;
             wait_joined(ns, &reader, 5).await;
             let end = ["delete", "deployment", "etcd-reader", "--namespace", &ns.namespace];
             ns.installation.kubectl(&end).await;

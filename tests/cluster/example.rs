@@ -29,9 +29,9 @@ async fn fake_load_example_scales_up_to_the_maximum() {
         }
         assert_eq!(wanted(ns, "metrics-app").await, 2, "without load.yaml the number is 0");
 
-        let load = read(ns, "fake-load", "load.yaml").replace(r#"amplitude: "15""#, r#"amplitude: "0""#);
+        let load = read(ns, "fake-load", "extras/load.yaml").replace(r#"amplitude: "15""#, r#"amplitude: "0""#);
         let load = load.replace(r#"middle: "20""#, r#"middle: "35""#);
-        apply(ns, &[("load.yaml", load)], "").await;
+        apply(ns, &[("extras/load.yaml", load)], "").await;
         // Each pod exports 35 and the target is 20, so the autoscalers scale up to the maximum.
         for deployment in ["metrics-app", "nginx"] {
             wait_available(ns, deployment, 5).await;
@@ -72,7 +72,7 @@ pub(crate) fn read(ns: &TestNamespace, example: &str, file: &str) -> String {
 /// Applies `files` in this namespace, with a kustomize `overlay`.
 pub(crate) async fn apply(ns: &TestNamespace, files: &[(&str, String)], overlay: &str) {
     let directory = ns.installation.cluster.directory().join(&ns.namespace);
-    fs::create_dir_all(&directory).unwrap();
+    fs::create_dir_all(directory.join("extras")).unwrap();
     let names: Vec<&str> = files.iter().map(|(name, _)| *name).collect();
     for (name, text) in files {
         fs::write(directory.join(name), text).unwrap();

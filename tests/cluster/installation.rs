@@ -218,7 +218,10 @@ fn guides_job() -> String {
 
 /// Returns an example's scrape job, with an interval of one second.
 fn examples_job(example: &str) -> String {
-    let file = repository().join("examples").join(example).join("scrape-config.yaml");
+    let file = repository()
+        .join("examples")
+        .join(example)
+        .join("extras/scrape-config.yaml");
     let text = fs::read_to_string(file).unwrap();
     let (_, job) = text.split_once("scrape_configs:\n").unwrap();
     let (before, after) = job.split_once("scrape_interval: ").unwrap();

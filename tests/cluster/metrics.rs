@@ -46,8 +46,8 @@ async fn r26_deployments_scale_on_real_cpu_and_adapter_metrics() {
             apply_files(ns, example, &["workload.yaml", "autoscaler.yaml"]).await;
         }
         // The `wget` of Debian's busybox crashes if it is given a timeout.
-        let load = read(ns, "cpu-and-memory", "load.yaml").replace(" -T 2", "");
-        apply(ns, &[("load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
+        let load = read(ns, "cpu-and-memory", "extras/load.yaml").replace(" -T 2", "");
+        apply(ns, &[("extras/load.yaml", load)], &[IMAGES, SMALL_AND_SOON].concat()).await;
         tokio::join!(
             follows_its_cpu(ns, &monitoring),
             scales_to_zero_and_back(ns),
@@ -111,7 +111,7 @@ async fn wait_replay(ns: &TestNamespace, replay: &str, recorded: u64, replayed: 
 async fn scales_to_zero_and_back(ns: &TestNamespace) {
     ns.wait_status_contains("worker", "<Asleep>").await;
     show(ns, "worker", "asleepSince").await;
-    apply_files(ns, "queue", &["load.yaml"]).await;
+    apply_files(ns, "queue", &["extras/load.yaml"]).await;
     show(ns, "worker", "woken by queue").await;
     // The scale to zero shows that the workers have finished the jobs.
     eventually_slowly("the workers are gone again", DEADLINE, || async {

@@ -12,8 +12,13 @@ use tokio::sync::OnceCell;
 use crate::shared::{plane, repository};
 use crate::test_env::{DEADLINE, TestEnv};
 
-/// The files to apply, in the order that the README gives.
-const APPLIED: [&str; 4] = ["workload.yaml", "scrape.yaml", "autoscaler.yaml", "load.yaml"];
+/// The files that the README applies.
+const APPLIED: [&str; 4] = [
+    "workload.yaml",
+    "extras/scrape.yaml",
+    "autoscaler.yaml",
+    "extras/load.yaml",
+];
 
 /// The namespace that the queries are written for.
 const WRITTEN_FOR: &str = r#"namespace="default""#;

@@ -97,10 +97,7 @@ pub(super) async fn assert_result(
 
 /// Waits until the query returns `expected`, with its ranges shortened for a Prometheus that has just started.
 pub(super) async fn wait_short_range_result(prometheus: &Prometheus, query: &str, expected: f64) {
-    let query = query
-        .replace("[1m]", "[5s]")
-        .replace("[2m]", "[5s]")
-        .replace("[4m]", "[5s]");
+    let query = query.replace("[2m]", "[5s]").replace("[4m]", "[5s]");
     prometheus.wait_for(&query, |value| is_close(value, expected)).await;
 }
 
@@ -115,7 +112,7 @@ async fn assert_series_count(prometheus: &Prometheus, name: &str, count: u32) {
 }
 
 fn plain_jobs(example: &Example) -> Vec<Value> {
-    let documents = example.documents("scrape-config.yaml");
+    let documents = example.documents("extras/scrape-config.yaml");
     let [document] = documents.as_slice() else {
         panic!("expected one document");
     };
@@ -123,7 +120,7 @@ fn plain_jobs(example: &Example) -> Vec<Value> {
 }
 
 fn monitored_jobs(example: &Example) -> Vec<Value> {
-    let monitors = example.documents("scrape.yaml");
+    let monitors = example.documents("extras/scrape.yaml");
     let jobs = monitors.iter();
     jobs.flat_map(|monitor| service_monitor::scrape_configs(monitor, &example.env.namespace))
         .collect()

@@ -165,19 +165,20 @@ async fn kustomization_is_linted_as_its_files_and_as_kubectl_renders_it() {
 }
 
 #[tokio::test]
-async fn examples_pass_lint() {
-    for example in std::fs::read_dir(repository().join("examples")).unwrap() {
-        let file = example.unwrap().path().join("autoscaler.yaml");
-        if file.exists() {
-            let (code, output, errors) =
-                mas(&["lint", "--scrape-interval=15s", "-f", file.to_str().unwrap()], &[]).await;
+async fn each_example_folder_can_be_applied_and_passes_strict_lint() {
+    let env = TestEnv::new("example-folders").await;
+    let entries = std::fs::read_dir(repository().join("examples")).unwrap();
+    for folder in entries.map(|entry| entry.unwrap().path()).filter(|path| path.is_dir()) {
+        let path = folder.to_str().unwrap();
+        let apply = ["apply", "--dry-run=server", "-n", &env.namespace, "-f", path];
+        let applied = env.plane.kubectl(&apply).await.unwrap();
+        assert!(applied.success, "{path}: {}", applied.stderr);
+        // The reader of the quick start writes its autoscaler.
+        if !folder.ends_with("quickstart") {
+            let (code, output, errors) = mas(&["lint", "--strict", "-f", path], &[]).await;
             assert_eq!(code, 0, "{output}{errors}");
         }
     }
-    // VerneMQ's chart brings its own scrape interval, so this example must pass with the default of lint.
-    let file = repository().join("examples/vernemq-publish-rate/autoscaler.yaml");
-    let (code, output, errors) = mas(&["lint", "--strict", "-f", file.to_str().unwrap()], &[]).await;
-    assert_eq!(code, 0, "{output}{errors}");
 }
 
 #[tokio::test]

@@ -67,7 +67,7 @@ impl Cluster {
     pub(crate) async fn apply(&self, file: &str) -> Result<String> {
         let command = format!("create --dry-run=client -ojson -f examples/{file}");
         let text = kubectl(&self.plane, &command).await?;
-        let text = text.replace("[1m]", "[4s]").replace("[4m]", "[4s]");
+        let text = text.replace("[2m]", "[4s]").replace("[4m]", "[4s]");
         let mut objects: Vec<Value> = Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?;
         objects.retain(|object| object["metadata"]["name"] != "nginx");
         for object in &mut objects {

@@ -163,10 +163,10 @@ async fn follow(cluster: &Cluster) -> Result<String> {
             "timed out before both workloads scaled up and down:{sizes}"
         );
         if brokers.len() == 1 {
-            note("apply -f examples/fake-load/load.yaml  # the gauge oscillates between 5 and 35");
-            cluster.apply("fake-load/load.yaml").await?;
-            note("apply -f examples/vernemq-publish-rate/load.yaml  # 14 messages a second");
-            cluster.apply("vernemq-publish-rate/load.yaml").await?;
+            note("apply -f examples/fake-load/extras/load.yaml  # the gauge oscillates between 5 and 35");
+            cluster.apply("fake-load/extras/load.yaml").await?;
+            note("apply -f examples/vernemq-publish-rate/extras/load.yaml  # 14 messages a second");
+            cluster.apply("vernemq-publish-rate/extras/load.yaml").await?;
         }
         peaked = peaked.or(brokers
             .iter()

@@ -64,7 +64,7 @@ fn excerpt_of_describe_has_only_the_decisions_and_the_summary() {
 fn examples_match_the_demos_description() {
     let has = |example: &str, lines: &str| {
         let read = |file| std::fs::read_to_string(format!("../../examples/{example}/{file}.yaml")).unwrap();
-        let text = read("autoscaler") + &read("load");
+        let text = read("autoscaler") + &read("extras/load");
         lines.split(", ").all(|line| text.contains(line))
     };
     let (brokers, app) = ("vernemq-publish-rate", "fake-load");
