@@ -48,7 +48,7 @@ pub fn code_blocks(text: &str) -> Vec<String> {
 }
 
 /// Returns the Markdown files at or below `path`, sorted.
-fn pages(path: &Path) -> Vec<PathBuf> {
+pub fn pages(path: &Path) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(path) else {
         let is_page = path.extension().is_some_and(|kind| kind == "md");
         return is_page.then(|| path.to_owned()).into_iter().collect();

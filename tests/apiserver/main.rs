@@ -6,6 +6,7 @@
 
 mod access;
 mod admission;
+mod advice;
 mod backends;
 mod brokers;
 mod busy_pods;

@@ -175,6 +175,7 @@ async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_tha
     cluster.grant_permissions().await;
     cluster.wait_members(2).await;
     cluster.wait_steady().await;
+    cluster.wait_summary(&["holding at 2"]).await;
     let rescales = cluster.env.events("broker", reason::SUCCESSFUL_RESCALE).await;
     assert_contains(rescales[0].message.as_ref().unwrap(), "66.667 per replica");
 }

@@ -174,3 +174,72 @@ async fn recipes_of_the_guide_find_the_counter_the_target_value_and_a_manifest()
     let manifest = env.shell(&command).await;
     assert_contains(&env.typed("create -f - -o yaml", &manifest).await.unwrap(), "DryRun");
 }
+
+#[tokio::test]
+async fn r45_replay_of_a_mistaken_query_suggests_only_the_query_that_is_healthy() {
+    let prometheus = fixed_size("shop", 4).await;
+    for query in [
+        "sum(http_requests_total{app='web'})",
+        "avg(rate(http_requests_total[2m]))",
+    ] {
+        let outcome = replayed(
+            &prometheus,
+            &on_requests(query, RIGHT_TARGET),
+            &["--since=7h", "--suggest"],
+        )
+        .await
+        .unwrap();
+        let diagnosis = &outcome["diagnosis"];
+        let conclusion = outcome["conclusion"].as_str().unwrap();
+        println!("{conclusion}");
+        assert_eq!(
+            json!([diagnosis["problem"], diagnosis["suggestion"], outcome["search"]]),
+            json!(["SuspiciousQuery", null, null])
+        );
+        assert!(conclusion.starts_with(diagnosis["finding"].as_str().unwrap()));
+        let (_, corrected) = diagnosis["whatToChange"][0]
+            .as_str()
+            .unwrap()
+            .split_once("and query ")
+            .unwrap();
+        let outcome = replayed(&prometheus, &on_requests(corrected, RIGHT_TARGET), &["--since=7h"])
+            .await
+            .unwrap();
+        assert_eq!(outcome["diagnosis"]["problem"], "Healthy");
+    }
+}
+
+#[tokio::test]
+async fn r45_replay_takes_a_total_that_often_falls_for_a_gauge() {
+    let sessions = |age: Duration| 700.0 - 500.0 * (TAU * age.div_duration_f64(PERIOD)).cos();
+    let options = PrometheusOptions::default().with_history("sessions_total", PERIOD, SCRAPE, sessions);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let outcome = replayed(
+        &prometheus,
+        &on_requests("sum(sessions_total)", RIGHT_TARGET),
+        &["--since=7h"],
+    )
+    .await
+    .unwrap();
+    assert_eq!(outcome["diagnosis"]["problem"], "Healthy");
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn suggested_patch_changes_the_right_metric_if_the_spec_sets_data_checks() {
+    let prometheus = fixed_size("shop", 8).await;
+    let floor = json!({"name": "floor", "prometheus": {"query": "vector(1)"}, "target": {"averageValue": 1}});
+    let spec = json!({"dataChecks": "Disabled", "metrics": [floor, web(80.0)["spec"]["metrics"][0]]});
+    let mut manifest = patched(web(80.0), &json!({"spec": spec}));
+    let before = replayed(&prometheus, &manifest, &["--since=7h", "--capacity=200", "--suggest"])
+        .await
+        .unwrap();
+    println!("{}", before["conclusion"]);
+    let patch: json_patch::Patch = serde_json::from_value(before["diagnosis"]["suggestion"]["patch"].clone()).unwrap();
+    json_patch::patch(&mut manifest, &patch).unwrap();
+    assert_eq!(manifest["spec"]["metrics"][0], floor);
+    assert_ne!(manifest["spec"]["metrics"][1], spec["metrics"][1]);
+    let after = replayed(&prometheus, &manifest, &["--since=7h"]).await.unwrap();
+    let [before, after] = [before, after].map(|outcome| outcome["present"]["podHours"].as_f64().unwrap());
+    assert!(after < 0.9 * before, "{after} instead of {before}");
+}

@@ -229,8 +229,8 @@ reasons! {
     /// The metrics recommend more replicas than maxReplicas. Or the target had more than maxReplicas, and the operator
     /// scaled it down. The message says which.
     TOO_MANY_REPLICAS = "TooManyReplicas", LIMITED,
-        "If the metrics recommend more, the workload may have too few replicas. Raise maxReplicas if the cluster has \
-         room for them.";
+        "If the metrics recommend more, the workload may have too few replicas. If status.summary names a mistake \
+         in a query, correct that first. Otherwise raise maxReplicas if the cluster has room.";
     /// A schedule sets a minimum above what the metrics recommend, or a maximum below it. The message names the
     /// schedule and its end. As the reason of Ready and ScalingActive: only the schedules set the replica count.
     SCHEDULED = "Scheduled", &[(ScalingLimited, True), (Ready, True), (ScalingActive, True)],
