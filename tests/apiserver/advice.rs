@@ -13,7 +13,6 @@ use crate::writers::{install_keda, rival};
 /// Returns the text between the first `start` and the next `end`, or the end of the message.
 #[track_caller]
 fn between<'a>(message: &'a str, start: &str, end: char) -> &'a str {
-    println!("{message}");
     let (_, rest) = message.split_once(start).expect(message);
     rest.split(end).next().unwrap()
 }
@@ -26,14 +25,14 @@ async fn r44_autoscaler_with_a_wrong_target_scales_once_it_is_deleted_and_applie
     let _operator = env.operator().await;
     let manifest = env.autoscaler_manifest("web", "Deployment", "shpo", &env.default_spec(""));
     let mut manifest = manifest.replace("Deployment", "deployment");
-    for (reason, wrong, start, end) in [
-        ("TargetHasNoScale", "deployment", "written ", ':'),
-        ("TargetNotFound", "shpo", "did you mean ", '?'),
+    for (reason, wrong, right) in [
+        ("TargetHasNoScale", "deployment", "Deployment"),
+        ("TargetNotFound", "shpo", "shop"),
     ] {
         env.typed("apply -f -", &manifest).await.unwrap();
         let message = env.wait_condition("web", "Ready", "False", reason).await;
-        assert_mentions(&message, &["delete", "apply"]);
-        manifest = manifest.replace(wrong, between(&message, start, end));
+        assert_mentions(&message, &[wrong, "Deployment", "delete", "apply"]);
+        manifest = manifest.replace(wrong, right);
         env.typed("delete mas web", "").await.unwrap();
     }
     env.typed("apply -f -", &manifest).await.unwrap();

@@ -20,7 +20,7 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 const SPAN: Duration = Duration::from_mins(30);
 const SCRAPE: Duration = Duration::from_secs(15);
 
-/// Starts a Prometheus with two instances of `web` and one of another application. The series `ended` stopped an hour ago.
+/// Starts a Prometheus with two instances of `web` and one of another job. The series `ended` stopped an hour ago.
 async fn busy_service() -> TestEnv {
     let long_ago = (Duration::from_mins(70), Duration::from_hours(1));
     let mut options = PrometheusOptions::default().with_history_until("ended", long_ago, SCRAPE, |_| 1.0);

@@ -82,8 +82,14 @@ async fn summary_of_a_blocked_cluster_begins_with_the_cause_until_that_is_gone()
     let _operator = env.operator().await;
     for reason in ["ProfileNotFound", "Forbidden"] {
         let cause = env.wait_condition("web", "MembershipHealthy", "False", reason).await;
+        // The summary follows at the next evaluation, if a check between two evaluations has found the cause.
+        env.wait_summary_mentions("web", &[&format!("not scaling: {cause}")])
+            .await;
+        env.wait_evaluations(3).await;
         let summary = env.wait_summary("web", "Ready", "True", "ValidMetricFound").await;
-        assert_eq!(between(&summary, "not scaling: ", '\n'), cause);
+        println!("{summary}");
+        assert!(summary.starts_with(&format!("not scaling: {cause}")));
+        assert_eq!(summary.matches(&cause).count(), 1);
         let conditions = format!("{:?}", env.status("web").await.conditions);
         assert!(
             !conditions.contains("works") && !conditions.contains("no limit"),
@@ -92,6 +98,6 @@ async fn summary_of_a_blocked_cluster_begins_with_the_cause_until_that_is_gone()
         env.edit("web", json!({"spec": {"membership": {"profileName": "vernemq"}}}))
             .await;
     }
-    env.edit("web", json!({"spec": {"membership": null}})).await;
-    env.wait_summary_mentions("web", &["holding at 3"]).await;
+    env.give_rights_to_members().await;
+    env.wait_summary_mentions("web", &["recommends 3"]).await;
 }

@@ -99,7 +99,7 @@ fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, 
         status.last_scale_time = Some(time(now));
         status.current_replicas = autoscaler.memory.history.last_replicas.map(Replicas::as_i32);
     }
-    status.summary = status.summary.take().map(|summary| with_members(&summary, status));
+    status.summary = status.summary.as_deref().map(|summary| with_members(summary, status));
 }
 
 /// Appends to the summary what the members are doing. Replaces the text that an earlier call appended.
@@ -110,7 +110,11 @@ fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
     };
     // Both texts may begin with words such as "scaling down from 3 to 2: ".
     let heading = decision.split_inclusive(": ").next().unwrap_or_default();
-    let members = members.strip_prefix(heading).unwrap_or(members);
+    let mut members = members.strip_prefix(heading).unwrap_or(members).to_owned();
+    // A blocked operation gives the same cause.
+    if let Some(cause) = decision.strip_prefix(NOT_SCALING) {
+        members = members.replace(&format!("; {cause}"), "");
+    }
     clip(format!("{decision}{MEMBERS_SEPARATOR}{members}"), MAX_SUMMARY)
 }
 

@@ -1,6 +1,6 @@
 //! Corrects the messages about a decision where the members, and not that decision, determine what happens.
 
-use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
+use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::membership::Operation;
@@ -27,7 +27,7 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
                 reason::DESIRED_WITHIN_RANGE => format!("the desired replica count is {}", decision.desired),
                 _ => continue,
             };
-            condition.message = format!("{fact}, but no member can join or leave; see the MembershipHealthy condition");
+            condition.message = format!("{fact}, but joins or leaves are blocked; see the MembershipHealthy condition");
         }
     } else if leave_explains_missing_data(membership, decision)
         && let Some(limited) = status
@@ -42,13 +42,16 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
     }
 }
 
-/// Returns why no operation can begin, if a permission, the profile or a credential is missing or wrong.
+/// Returns why no operation can begin or continue, if a permission, the profile or a credential is missing or wrong.
 fn obstacle(membership: &MembershipState) -> Option<&str> {
-    let report = membership.report()?;
-    match (&report.healthy, &report.stable) {
-        ((Status::False, _, cause), (_, reason::NOT_PROBED, _)) if !membership.is_busy() => Some(cause),
-        _ => None,
-    }
+    const REASONS: [&str; 4] = [
+        reason::FORBIDDEN,
+        reason::PROFILE_NOT_FOUND,
+        reason::PROFILE_NOT_ACCEPTED,
+        reason::CREDENTIAL_MISSING,
+    ];
+    let (_, why, cause) = &membership.report()?.healthy;
+    REASONS.contains(why).then_some(cause)
 }
 
 /// Returns whether a leave can explain incomplete metrics. After the commit, a member may stop while its pod is still

@@ -142,13 +142,9 @@ fn scaling_limited_condition_has_the_reason_of_the_limit_that_applies(
 ) {
     let mut autoscaler = autoscaler(&more);
     let acted = held(decided(&mut autoscaler, fresh(load), at(1)));
-    let status = after(&autoscaler, &acted, at(1));
-    assert_eq!(reason_of(&status, "ScalingLimited"), pair("True", reason));
-    let text = format!("{:?} {:?}", status.summary, status.conditions);
     assert_eq!(
-        text.contains("blocks scaling down"),
-        reason != "AwaitingSamples",
-        "{text}"
+        reason_of(&after(&autoscaler, &acted, at(1)), "ScalingLimited"),
+        pair("True", reason)
     );
 }
 
@@ -337,8 +333,12 @@ fn missing_samples_cause_no_warning_once_the_leaving_member_may_have_stopped(
         cause: PartialCause::FewerSeries { now: 2, before: 3 },
     };
     let acted = held(decided(&mut autoscaler, reading, at(1)));
+    let status = after(&autoscaler, &acted, at(1));
+    assert_eq!(reason_of(&status, "ScalingLimited"), pair("True", reason));
+    let text = format!("{:?} {:?}", status.summary, status.conditions);
     assert_eq!(
-        reason_of(&after(&autoscaler, &acted, at(1)), "ScalingLimited"),
-        pair("True", reason)
+        text.contains("blocks scaling down"),
+        reason != "AwaitingSamples",
+        "{text}"
     );
 }
