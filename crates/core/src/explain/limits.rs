@@ -1,6 +1,6 @@
 //! Describes the limits that keep the desired replicas from following the metrics.
 
-use super::{metrics, put, span, time};
+use super::{put, readings, span, time};
 use crate::cap::CapStep;
 use crate::decision::LimitCause;
 use crate::{Decision, Direction, Limit, Rollout};
@@ -9,7 +9,7 @@ use crate::{Decision, Direction, Limit, Rollout};
 pub fn limit(limit: &Limit) -> String {
     let allowed = limit.allowed;
     let mut text = match &limit.cause {
-        LimitCause::MetricNotFresh { metric, reading, since } => return metrics::blocker(metric, reading, *since),
+        LimitCause::MetricNotFresh { metric, reading, since } => return readings::blocker(metric, reading, *since),
         LimitCause::Rate { direction } => return rate(limit, *direction),
         LimitCause::Window {
             direction,

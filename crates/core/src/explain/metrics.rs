@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::readings::{partial, reading};
+use super::readings::{blocks, partial, reading};
 use super::{causes, decimal, planned, put, queue, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
@@ -164,15 +164,6 @@ pub fn unusable_metrics(decision: &Decision) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// Describes a metric that blocks scaling down, without its recommendation.
-pub(super) fn blocker(metric: &str, reading: &Reading, since: Timestamp) -> String {
-    format!("metric {metric}: {}{}", self::reading(reading), blocks(since))
-}
-
-fn blocks(since: Timestamp) -> String {
-    format!(", blocks scaling down since {}", time(since))
-}
-
 fn unusable(decision: &Decision, step: &MetricStep) -> String {
     let pods = step.pods.map(|counts| pods(counts, source(step))).unwrap_or_default();
     let advice = match step.reading {
@@ -186,17 +177,17 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
         },
         _ => "",
     };
-    if decision.queue_of(step).is_some() {
-        let name = QueuePart::Waiting.name();
-        let findings = findings(decision, step);
-        return format!("{name}: {}{findings}{advice}", reading_of(step));
-    }
     // "cannot be read" continues the sentence.
     let colon = if matches!(step.reading, Reading::Failed(_)) {
         ""
     } else {
         ":"
     };
+    if decision.queue_of(step).is_some() {
+        let name = QueuePart::Waiting.name();
+        let findings = findings(decision, step);
+        return format!("{name}{colon} {}{findings}{advice}", reading_of(step));
+    }
     format!(
         "metric {}{colon} {}{pods}{advice}",
         step.metric,

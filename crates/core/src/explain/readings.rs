@@ -1,6 +1,8 @@
 //! Describes a reading, and why it is unusable.
 
-use super::span;
+use jiff::Timestamp;
+
+use super::{span, time};
 use crate::{Failure, PartialCause, Question, Reading};
 
 /// Describes a reading, without comparing it with the metric's target value.
@@ -59,4 +61,13 @@ pub(super) fn partial(cause: &PartialCause) -> String {
             format!("covers only part of the load ({covered} of {ready} Ready pods have a series)")
         }
     }
+}
+
+/// Describes a metric that blocks scaling down, without its recommendation.
+pub(super) fn blocker(metric: &str, reading: &Reading, since: Timestamp) -> String {
+    format!("metric {metric}: {}{}", self::reading(reading), blocks(since))
+}
+
+pub(super) fn blocks(since: Timestamp) -> String {
+    format!(", blocks scaling down since {}", time(since))
 }

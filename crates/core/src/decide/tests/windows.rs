@@ -166,7 +166,7 @@ fn r24_summary_names_the_limit_that_ends_last() {
         policy.cooldown.down = Seconds::new(cooldown);
         let mut history = decide(&policy, &observe(2, fresh("300")), &settled(2), at(0)).history;
         history.record_change(change(2, 3, at(0), ChangeCause::Ours), &policy);
-        let held = decide(&policy, &observe(3, fresh("100")), &history, at(15));
+        let held = decide(&policy, &observe(3, fresh("100")), &history, at(31));
         assert!(held.limit().unwrap().cause.is_stabilization());
         let summary = explain::summary(&held);
         let end = explain::time(held.next_change.unwrap());
