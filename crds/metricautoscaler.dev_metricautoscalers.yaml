@@ -68,6 +68,11 @@ spec:
       name: Limit
       priority: 1
       type: string
+    - description: The latest decision, and its reasons.
+      jsonPath: .status.summary
+      name: Summary
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -1131,6 +1136,11 @@ spec:
     - description: "Reason of the ScalingLimited condition: why the replica count differs from what the metrics recommend."
       jsonPath: .status.conditions[?(@.type=='ScalingLimited')].reason
       name: Limit
+      priority: 1
+      type: string
+    - description: The latest decision, and its reasons.
+      jsonPath: .status.summary
+      name: Summary
       priority: 1
       type: string
     name: v1beta1

@@ -125,8 +125,8 @@ fn action(decision: &Decision) -> String {
     }
 }
 
-/// Returns the limit that the summary names: the one that ends last, or else the last one that applies. `minReplicas` or
-/// `maxReplicas` is named only if no other limit applies.
+/// Returns the limit that the summary names: the one that ends last, or else the last one that applies. `minReplicas`
+/// or `maxReplicas` is named only if no other limit applies.
 fn main_limit(decision: &Decision) -> Option<&Limit> {
     later_limit(decision)
         .or_else(|| decision.limits().rfind(|limit| !limit.cause.is_bound()))

@@ -11,7 +11,7 @@ use std::ffi::OsStr;
 use kube::Config;
 use kube::config::{ExecAuthCluster, Kubeconfig, KubeconfigError};
 
-/// Merges the files in a value of `KUBECONFIG`. Like kubectl, skips those that do not exist. Returns `None` if none does.
+/// Merges the files in a value of `KUBECONFIG`. Like kubectl, skips missing ones. Returns `None` if none exists.
 pub fn read_listed(list: &OsStr) -> Result<Option<Kubeconfig>, KubeconfigError> {
     let mut merged: Option<Kubeconfig> = None;
     for path in env::split_paths(list).filter(|path| path.exists()) {

@@ -117,8 +117,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
     // One that changes the name makes the metric fail until the name is copied.
     redis.fill(&env, 1, "orders", 40).await;
     edit_trigger(&env, "listName", "orders").await;
-    env.wait_summary_mentions("worker", &["holding at 7", "cannot be read"])
-        .await;
+    env.wait_summary_mentions("worker", &["holding at 7", "unusable"]).await;
     println!("{}", as_admin(&env, "why worker").await.1);
     let patch = json!([{"op": "replace", "path": "/spec/metrics/0/external/metric/name", "value": "s0-redis-orders"}]);
     env.shell(&format!("kubectl patch mas worker --type=json -p '{patch}'"))
@@ -126,8 +125,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
     wait(4).await;
 
     keda.operator.kill();
-    env.wait_summary_mentions("worker", &["holding at 4", "cannot be read"])
-        .await;
+    env.wait_summary_mentions("worker", &["holding at 4", "unusable"]).await;
     keda.adapter.kill();
     env.wait_condition("worker", "ScalingLimited", "True", "FallbackActive")
         .await;

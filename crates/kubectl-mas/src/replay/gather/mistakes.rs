@@ -62,8 +62,8 @@ async fn raw_counter(
     )
 }
 
-/// Returns whether more than a fifth of a load's changes are falls. It is then a gauge, whatever its name, because a sum
-/// of counters falls only when a pod ends or misses a scrape.
+/// Returns whether more than a fifth of a load's changes are falls. It is then a gauge, whatever its name, because a
+/// sum of counters falls only when a pod ends or misses a scrape.
 fn falls_often(load: &Load) -> bool {
     let values: Vec<_> = load.totals.iter().filter_map(|total| total.number()).collect();
     let falls = values.windows(2).filter(|pair| pair[1] < pair[0]).count();
