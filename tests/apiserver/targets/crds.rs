@@ -82,7 +82,7 @@ async fn m23_summary_names_an_outdated_crd_for_as_long_as_it_drops_the_times_of_
     env.set_load(100.0).await;
     env.workload("StatefulSet", "web", 1).await;
     let metric = json!({"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
-    let spec = json!({"metrics": [metric], "membership": {"profileName": "vernemq"}, "rebalance": {}});
+    let spec = json!({"metrics": [metric], "membership": {"profileName": "none"}, "rebalance": {}});
     env.create(&env.beta("StatefulSet", "web", spec)).await;
     let past = Patch::Merge(json!({"status": {"rebalance": {"lastTime": "2026-01-01T00:00:00Z"}}}));
     env.api(KIND)
