@@ -157,7 +157,7 @@ async fn r10_pods_without_a_series_count_as_idle_in_a_scale_up() {
     // The other two pods count as 0, so a total of 600 needs 6 replicas.
     env.wait_wanted("StatefulSet", "web", 6).await;
     env.wait_status("web", "the decision counts the measured pods", |status| {
-        let terms = ["4 -> 6", "load", "300", "100", "0 of 4", "2", "new", "series"];
+        let terms = ["4 -> 6", "load", "300", "100", "0 of 4", "2", "new", "without a value"];
         status.decisions.iter().any(|line| mentions(line, &terms)).then_some(())
     })
     .await;
@@ -177,7 +177,6 @@ async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_r
     }
     let env = TestEnv::with_prometheus("pod-range", options).await;
     env.workload("StatefulSet", "web", 2).await;
-    backdate(&env, &pods(&env, "web", 2).await).await;
     let _operator = env.operator().await;
     let apply = async |range| {
         let query = format!(
@@ -188,7 +187,7 @@ async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_r
         env.apply_autoscaler("web", "StatefulSet", "web", &spec).await;
     };
     apply("59s").await;
-    env.wait_summary_mentions("web", &["1 of 2 pods", "longer range", "four scrapes"])
+    env.wait_summary_mentions("web", &["1 without a value", "longer range", "four scrapes"])
         .await;
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
     apply("4m").await;

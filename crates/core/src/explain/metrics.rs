@@ -278,7 +278,7 @@ fn pods(counts: PodCounts, source: Source) -> String {
             missing,
             match source {
                 // A pod has no rate while the range holds only one of its samples. If that is true of all, R41 says so.
-                Source::Query if measured > 0 => {
+                Source::Query if measured + young > 0 => {
                     "without a value; if that recurs with a rate, write a longer range, of at least four scrapes"
                 }
                 Source::Query => "without a series",
