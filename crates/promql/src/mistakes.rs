@@ -94,8 +94,13 @@ impl QueryUse<'_> {
             Some(false) => return None,
             None => (self.query.plan().ok()?.counter.clone()?, "is named like a counter"),
         };
+        let text = self.query.text().trim_start().to_ascii_lowercase();
+        let is_of_one_series = !self.is_per_pod && (text.starts_with("max") || text.starts_with("min"));
         // The old target value would scale down.
         let target = self.target.map(|kind| match kind {
+            _ if is_of_one_series => {
+                "choose an averageValue per second, aggregate with sum unless the series are copies of one total"
+            }
             TargetKind::Value => "replace value by an averageValue per second",
             TargetKind::AverageValue | TargetKind::Utilization => "choose a target value per second",
         });
@@ -125,8 +130,10 @@ impl QueryUse<'_> {
     /// Finds a result that does not suit the type of its target.
     pub fn wrong_target(self) -> Option<QueryMistake> {
         let plan = self.query.plan().ok()?;
+        if self.is_per_pod {
+            return None;
+        }
         match self.target? {
-            _ if self.is_per_pod => None,
             TargetKind::AverageValue if plan.is_quantile => Some(QueryMistake {
                 message: "the query returns a quantile, and averageValue divides it by the replica count".to_owned(),
                 condition: Some("it is a latency".to_owned()),
@@ -165,7 +172,10 @@ impl QueryUse<'_> {
                 "it is the mean load of the target's pods (for a latency or a ratio, use value)",
                 total(sum),
             ),
-            Some(_) | None => ("it is a latency or a ratio", Remedy::Value),
+            Some(_) | None => (
+                "it is a latency or a ratio (for a mean over pods, query their sum)",
+                Remedy::Value,
+            ),
         };
         QueryMistake {
             message: "the query returns an average, and averageValue divides it by the replica count again".to_owned(),
@@ -220,6 +230,13 @@ mod tests {
             ("max(avg by (zone) (rate(a_total[2m])))", AverageValue, true),
             ("avg(avg by (pod) (pod:a:rate2m))", AverageValue, true),
             ("sum(rate(a_total[2m])) / count(up)", AverageValue, false),
+            (
+                "sum(rate(a_total[2m])) / clamp_min(sum(up == 1), 1)",
+                AverageValue,
+                false,
+            ),
+            ("avg(rate(a_total[2m])) / (1024 * 1024)", AverageValue, true),
+            ("max(a_total)", Value, true),
             ("sum(a) / max(b) / sum(c)", AverageValue, false),
             ("avg(connections)", AverageValue, false),
             ("avg(latency_seconds)", AverageValue, false),

@@ -136,9 +136,8 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
     let message = format!("the query returns {count} series right now, but must return one");
     let plan = metric.query.as_ref().and_then(|query| query.plan().ok());
     let (function, first) = match metric.policy.target.map(Target::kind) {
-        _ if plan.is_some_and(|plan| plan.is_quantile) || metric.name() == QueuePart::JobSecondsFrom.name() => {
-            ("avg", "")
-        }
+        _ if metric.name() == QueuePart::JobSecondsFrom.name() => ("avg", ""),
+        _ if plan.is_some_and(|plan| plan.is_quantile) => ("max", ""),
         // A mean of rates overshoots with a target of type value (R8).
         Some(TargetKind::Value) if plan.is_some_and(|plan| plan.has_rate() && !plan.has_inverse) => {
             ("sum", "use averageValue instead of value, and query ")

@@ -33,7 +33,10 @@ pub(super) fn joins_readiness(expression: &Expr, query: &MaskedQuery<'_>) -> boo
 pub(super) fn has_inverse(expression: &Expr) -> bool {
     any_part(expression, |part| match part {
         Expr::Binary(binary) => {
-            ["/", "-"].contains(&binary.op.to_string().as_str()) && !matches!(*binary.rhs, Expr::NumberLiteral(_))
+            ["/", "-"].contains(&binary.op.to_string().as_str())
+                && any_part(&binary.rhs, |it| {
+                    matches!(it, Expr::VectorSelector(_) | Expr::MatrixSelector(_))
+                })
         }
         other => matches!(other, Expr::Unary(_)),
     })

@@ -62,10 +62,12 @@ fn counts_pods(divisor: &Expr) -> bool {
     match divisor {
         Expr::Aggregate(aggregate) => aggregate.op.to_string() == "count" || counts_pods(&aggregate.expr),
         Expr::Paren(inner) => counts_pods(&inner.expr),
+        Expr::Binary(binary) => binary.op.is_comparison_operator() && counts_pods(&binary.lhs),
+        Expr::Call(call) => call.func.name == "clamp_min" && call.args.args.first().is_some_and(|it| counts_pods(it)),
         Expr::VectorSelector(selector) => selector
             .name
             .as_ref()
-            .is_some_and(|name| name == "up" || name.contains("_replicas")),
+            .is_some_and(|name| name == "up" || name.contains("_replicas") || name.starts_with("kube_pod_status_")),
         _ => false,
     }
 }
