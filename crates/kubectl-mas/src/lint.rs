@@ -148,7 +148,7 @@ impl<'a> Linter<'a> {
         let mut all = writers::findings(self.manifests, &self.bases);
         all.retain(|(autoscaler, _)| filter.selects(&autoscaler.object));
         for manifest in filter.autoscalers(self.manifests)? {
-            for word in silenced_by(manifest).filter(|word| Rule::from_str(word, true).is_err()) {
+            for word in silenced_by(&manifest.object).filter(|word| Rule::from_str(word, true).is_err()) {
                 let [_, kind, name] = manifest.identity();
                 self.warnings.push(format!(
                     "{kind} {name}: {IGNORE} names {word}, which is not a rule; see --help"
@@ -158,7 +158,8 @@ impl<'a> Linter<'a> {
         }
         let count = all.len();
         all.retain(|(autoscaler, Finding { rule, .. })| {
-            !self.ignored.contains(rule) && !silenced_by(autoscaler).any(|word| Rule::from_str(word, true) == Ok(*rule))
+            !self.ignored.contains(rule)
+                && !silenced_by(&autoscaler.object).any(|word| Rule::from_str(word, true) == Ok(*rule))
         });
         self.silenced = count - all.len();
         let mut findings: Vec<_> = all.into_iter().map(|(_, finding)| finding).collect();
@@ -294,10 +295,8 @@ impl<'a> Linter<'a> {
 }
 
 /// Returns the words in an autoscaler's annotation for silencing rules.
-fn silenced_by(manifest: &Manifest) -> impl Iterator<Item = &str> {
-    let list = manifest.object["metadata"]["annotations"][IGNORE]
-        .as_str()
-        .unwrap_or_default();
+pub(crate) fn silenced_by(object: &serde_json::Value) -> impl Iterator<Item = &str> {
+    let list = object["metadata"]["annotations"][IGNORE].as_str().unwrap_or_default();
     list.split(|character: char| !character.is_alphanumeric())
         .filter(|word| !word.is_empty())
 }

@@ -5,6 +5,7 @@ use autoscaler_promql::mistakes::{QueryMistake, Remedy, advised_range};
 use jiff::Timestamp;
 
 use crate::autoscaler::Autoscaler;
+use crate::lint::silenced_by;
 use crate::metric::Metric;
 use crate::prometheus::scrape_interval;
 use crate::replay::choose::Choice;
@@ -16,17 +17,25 @@ pub(in crate::replay) async fn find(
     choice: &Choice,
     loads: &[Loads],
 ) -> Option<(String, QueryMistake)> {
-    for (autoscaler, loads) in choice.all().zip(loads) {
-        for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
-            let Some(used) = metric.query_use() else { continue };
-            if autoscaler.has_own_query(metric)
-                && let Some(found) = raw_counter(archive, autoscaler, metric, loads)
-                    .await
-                    .or_else(|| used.wrong_target())
-                && (found.is_likely || found.remedy == Remedy::AverageValue)
-            {
-                return Some((metric.name().to_owned(), found));
-            }
+    // A changed autoscaler may be the correction of the present one.
+    let (autoscaler, loads) = (choice.base(), loads.last()?);
+    let mut silenced = silenced_by(&autoscaler.original);
+    if silenced.any(|rule| {
+        ["CounterWithoutRate", "UnreachableTarget"]
+            .iter()
+            .any(|it| it.eq_ignore_ascii_case(rule))
+    }) {
+        return None;
+    }
+    for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
+        let Some(used) = metric.query_use() else { continue };
+        if autoscaler.has_own_query(metric)
+            && let Some(found) = raw_counter(archive, autoscaler, metric, loads)
+                .await
+                .or_else(|| used.wrong_target())
+            && (found.is_likely || found.remedy == Remedy::AverageValue)
+        {
+            return Some((metric.name().to_owned(), found));
         }
     }
     None
