@@ -18,6 +18,10 @@ use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, 
 
 /// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;
+/// The start of a summary that gives an obstacle instead of a decision.
+pub const NOT_SCALING: &str = "not scaling: ";
+/// The message of the condition Ready for a query that is probably mistaken (R45).
+pub const QUERY_LOOKS_WRONG: &str = "the metrics can be read, but a query looks wrong; see the summary";
 /// The text in `summary` that separates the decision from what the members of the cluster are doing.
 pub const MEMBERS_SEPARATOR: &str = "; members: ";
 

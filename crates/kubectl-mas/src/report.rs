@@ -4,6 +4,7 @@
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
 use autoscaler_api::status::{MEMBERS_SEPARATOR, without_members};
+use autoscaler_api::status::{NOT_SCALING, QUERY_LOOKS_WRONG};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -100,7 +101,7 @@ impl Report {
             replicas: status.current_replicas,
             last_change: status.decisions.pop(),
             is_blocked: status.desired_replicas.is_none()
-                || status.summary.as_ref().is_some_and(|it| it.starts_with("not scaling")),
+                || status.summary.as_ref().is_some_and(|it| it.starts_with(NOT_SCALING)),
             summary: status.summary,
             problems,
         }
@@ -220,6 +221,11 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
         if is_feature(&condition.type_) && condition.status == "False" {
             add(CONDITIONS.len(), &condition.reason, &condition.message);
         }
+    }
+    if find(ConditionType::Ready).is_some_and(|ready| ready.message.starts_with(QUERY_LOOKS_WRONG))
+        && let Some(summary) = &status.summary
+    {
+        add(0, reason::SUSPICIOUS_QUERY, summary);
     }
     // Use the summary as the message, because no condition explains why replicas are not Ready.
     if let Some(summary) = status.not_ready_since.as_ref().and(status.summary.as_ref()) {

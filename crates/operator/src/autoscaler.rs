@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_api::status::without_members;
+use autoscaler_api::status::{NOT_SCALING, without_members};
 use autoscaler_api::{MetricAutoscalerStatus, SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
@@ -47,9 +47,6 @@ use crate::workload::pods::TargetPods;
 
 /// The age up to which an autoscaler without a status counts as new. An older one is assumed to have lost its status.
 const MAX_AGE_WITHOUT_STATUS: SignedDuration = SignedDuration::from_mins(1);
-
-/// The start of a summary that gives an obstacle instead of a decision.
-pub(crate) const NOT_SCALING: &str = "not scaling: ";
 
 /// The state of one MetricAutoscaler, owned by its worker task.
 #[derive(Debug)]

@@ -11,7 +11,8 @@ use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::{self, FeatureCondition};
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{
-    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR, without_members,
+    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR, NOT_SCALING,
+    without_members,
 };
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part, Rescale};
@@ -23,9 +24,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use crate::act::{Acted, Effect};
+use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
-use crate::autoscaler::{Autoscaler, NOT_SCALING};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
 pub(crate) use change::{is_worth_writing, refresh_before};

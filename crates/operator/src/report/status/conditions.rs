@@ -14,7 +14,7 @@ use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{
     ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
-use autoscaler_api::status::MAX_SUMMARY;
+use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG};
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::removal::Delay;
@@ -184,12 +184,9 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
 fn ready(decided: &Decided) -> Finding {
     let decision = &decided.decision;
     let working = |reason, message: &str| (Status::True, reason, message.to_owned());
-    let works = |reason, message| {
+    let unless_suspicious = |reason, message| {
         if decided.seen.spec.has_likely_mistake {
-            return working(
-                reason,
-                "the metrics can be read, but a query looks wrong; see the summary",
-            );
+            return working(reason, QUERY_LOOKS_WRONG);
         }
         working(reason, message)
     };
@@ -203,15 +200,15 @@ fn ready(decided: &Decided) -> Finding {
             "readyPolicy is IgnoreMetrics, so the autoscaler is Ready without a usable metric; see the ScalingActive condition",
         ),
         Some(reason) => (Status::False, reason, no_usable_metric(decided)),
-        None if decided.seen.mode == Mode::DryRun => works(
+        None if decided.seen.mode == Mode::DryRun => unless_suspicious(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
         None if decision.metrics().len() == 0 => working(working_reason(decision), NO_METRIC_USED),
         None if decision.stays_asleep() => {
-            works(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
+            unless_suspicious(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
-        None => works(reason::VALID_METRIC_FOUND, "the autoscaler works"),
+        None => unless_suspicious(reason::VALID_METRIC_FOUND, "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary(decided);

@@ -1,13 +1,12 @@
 //! Corrects the messages about a decision where the members, and not that decision, determine what happens.
 
 use autoscaler_api::conditions::{ConditionType, clip, reason};
-use autoscaler_api::status::MAX_SUMMARY;
+use autoscaler_api::status::{MAX_SUMMARY, NOT_SCALING};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::membership::Operation;
 use autoscaler_core::{Decision, Reading};
 
 use super::conditions::LIMITED_BY_METRIC;
-use crate::autoscaler::NOT_SCALING;
 use crate::autoscaler::membership::MembershipState;
 use crate::evaluate::decide::Decided;
 
