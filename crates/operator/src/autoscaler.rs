@@ -73,7 +73,7 @@ pub(crate) struct Autoscaler {
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
     pub events: VecDeque<(EventNote, Timestamp)>,
-    /// Whether the event `MetricNeverSeen` was queued since the last edit of the spec, and the last scale to zero.
+    /// Whether the event `MetricNeverSeen` was queued since the last edit of the spec.
     pub is_never_seen_reported: bool,
     /// The autoscaler's entry in the queue to the API server.
     pub queue_entry: QueueEntry,

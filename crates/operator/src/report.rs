@@ -238,11 +238,9 @@ fn never_seen(autoscaler: &mut Autoscaler, acted: &Acted) -> Option<EventNote> {
     }
     let mut findings = decision.trail.findings.iter();
     let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
-    // Further steps get no warning, but the next scale to zero does.
-    if std::mem::replace(
-        &mut autoscaler.is_never_seen_reported,
-        decision.desired > Replicas::ZERO,
-    ) {
+    // Further steps get no warning, but each scale to zero does.
+    let was_reported = std::mem::replace(&mut autoscaler.is_never_seen_reported, true);
+    if was_reported && decision.desired > Replicas::ZERO {
         return None;
     }
     let reason = reason::METRIC_NEVER_SEEN.to_owned();

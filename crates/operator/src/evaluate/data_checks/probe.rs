@@ -63,7 +63,15 @@ async fn probe(
         timeout.explain_probe(cause);
     }
     // A user who sets `whenMissing` expects a query without series.
-    let wants_fewer = decision.merged().is_some_and(|(_, wanted)| wanted < decision.current);
+    let own = decision
+        .metrics()
+        .find(|step| step.metric == metric.name)
+        .and_then(|step| step.proposal);
+    let minimum = seen.spec.policy.bounds.min();
+    let is_own = |wanted| own.is_some_and(|own| wanted <= own.replicas.max(minimum));
+    let wants_fewer = decision
+        .merged()
+        .is_some_and(|(_, wanted)| wanted < decision.current && is_own(wanted));
     if wants_fewer && context.when_missing.is_none() && checked.causes.contains(&Cause::DefaultResult) {
         let never_seen = Box::pin(prometheus.never_seen(&metric.query, timeout.deadline)).await;
         checked.causes.extend(never_seen);
