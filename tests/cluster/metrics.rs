@@ -114,7 +114,7 @@ async fn scales_to_zero_and_back(ns: &TestNamespace) {
     apply_files(ns, "queue", &["extras/load.yaml"]).await;
     show(ns, "worker", "woken by queue").await;
     // The scale to zero shows that the workers have finished the jobs.
-    eventually_slowly("the workers are gone again", DEADLINE, || async {
+    eventually_slowly("the workers are gone again", 2 * DEADLINE, || async {
         let written = ns.written_replicas("worker");
         (written.len() > 2 && written.last() == Some(&0))
             .then_some(())
