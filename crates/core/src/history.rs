@@ -199,7 +199,7 @@ impl History {
     }
 
     /// Returns the times since which metrics have not been Fresh, or have made no proposal.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = Timestamp> {
+    pub(crate) fn failure_starts(&self) -> impl Iterator<Item = Timestamp> {
         let no_proposal = self.no_proposal_since.values().flatten();
         self.not_fresh_since.values().chain(no_proposal).copied()
     }

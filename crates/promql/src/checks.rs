@@ -6,21 +6,22 @@
 //! # The probes
 //!
 //! The operator first sends the user's query. If its result recommends a change in either direction, [`before_change`]
-//! follows. **So before a scale-down on healthy data, each selector gets two probes: `current`, then `range`.** They repeat at
-//! each evaluation while a window or a cooldown delays the change. `dataChecks: Disabled` sends none.
+//! follows. **So before a scale-down on healthy data, each selector gets two probes: `current`, then `range`.** If its series name no
+//! pod of the target, `past_pods` follows. They repeat at each evaluation while a window or a cooldown delays the change.
+//! `dataChecks: Disabled` sends none.
 //!
 //! To *hold* is to block a scale-down; a scale-up stays possible. A probe of the last six hours (6 h) is two requests, of
 //! which the expensive one is reused for five minutes. The names are those of [`Store`], except for the last three.
 //!
 //! | probe | sent | asks | effect |
 //! |---|---|---|---|
-//! | `current` | before a change; for an empty or NaN result | the series' count, ages and pods; which scrape targets are down, and if any, whether they had series (6 h) | stale samples block scaling; a down target holds |
+//! | `current` | before a change; for an empty (6 h) or NaN result | the series' count, ages and pods; which scrape targets are down, and if any, whether they had series (6 h) | stale samples block scaling; a down target holds |
 //! | `range` | before a change; again, shifted, if samples are late | the sample counts in the range, now and earlier | a range that is not full holds; gives the scrape interval |
 //! | `past_pods` | if no series names a pod of the target, or pushed ones are lacking | which pods had series (6 h) | pods that fell silent count as fully loaded |
 //! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |
 //! | `last_sample` | if one other scrape target is down | its last sample (6 h) | the status says when the hold ends |
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold |
-//! | `is_steady` | if a range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
+//! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
 //! | `corrected` | if samples are late, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |

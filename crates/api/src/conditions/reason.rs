@@ -363,7 +363,7 @@ reasons! {
     /// Every member responds, reports a healthy cluster, and lists exactly the members that have pods.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
     /// The operator has not checked the members yet, or could not read the objects that the check needs. Or a member is
-    /// joining or returning from an aborted leave, and is not agreed on or Ready yet.
+    /// joining, and the others do not agree yet. Or its leave was aborted, and its pod is not Ready yet.
     NOT_PROBED = "NotProbed", &[(MembershipHealthy, Unknown), (MembershipStable, Unknown)],
         "See the message. The operator tries again at the next evaluation.";
 
@@ -492,11 +492,11 @@ reasons! {
     WRONG_RESULT_TYPE = "WrongResultType", CANNOT_DECIDE,
         "For a histogram, use histogram_count, histogram_sum or histogram_quantile. For a range, use a function such \
          as rate. With perPod, aggregate by namespace and pod.";
-    /// The query succeeded, but its probe failed. Only version 0.1.0 reports this reason. Later versions still scale
-    /// up, and report ScaleDownBlockedByMetric.
+    /// The query succeeded, but its probe failed. The operator reports that as ScaleDownBlockedByMetric instead, and
+    /// still scales up.
     PROBE_FAILED = "ProbeFailed", CANNOT_DECIDE,
         "The message says what failed. If the probe timed out, make the selectors cheaper (a recording rule \
-         with lookBackSeconds), or make the interval longer.";
+         with lookBackSeconds), or raise both --query-timeout and intervalSeconds.";
     /// The query returns no series, or a metrics API returns no sample.
     METRIC_MISSING = "MetricMissing", CANNOT_DECIDE,
         "Check the labels in the query, and whether Prometheus scrapes the workload. If an empty result means no load, set \

@@ -18,6 +18,7 @@ impl Pipeline<'_> {
         let replicas = |load| self.propose(metric, target, load).replicas;
         let is_ineffective = |finding: &Finding| {
             let Some(before) = finding.cause.uncorrected() else {
+                // A double count only raises the result, so its failed check matters only for a scale-up.
                 return matches!(finding.cause, Cause::CorrectionFailed(_)) && proposed <= self.current;
             };
             // The numbers in a queue's findings are those of one query, and not slots.

@@ -77,7 +77,7 @@ impl Pipeline<'_> {
         let is_in_doubt = !self.policy.scale_up.window.is_zero()
             && self
                 .history
-                .failures()
+                .failure_starts()
                 .any(|began| began <= since && self.is_brief(began));
         if self.now.duration_since(since) >= longest && !is_in_doubt {
             self.history.uncertain_since = None;
@@ -115,7 +115,7 @@ impl Pipeline<'_> {
         self.fill_in_missed_readings(stored, wanted);
         // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
         if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
-            let last_failure = self.history.failures().max();
+            let last_failure = self.history.failure_starts().max();
             self.history
                 .growth
                 .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
@@ -146,7 +146,7 @@ impl Pipeline<'_> {
                     .insert(name.clone(), since.or(Some(self.now)));
             }
         }
-        if stored.failures().eq(self.history.failures()) {
+        if stored.failure_starts().eq(self.history.failure_starts()) {
             return;
         }
         for (since, proposed) in ended {
@@ -160,7 +160,11 @@ impl Pipeline<'_> {
                 self.history.growth.raise_from(since, replicas);
             }
         }
-        let first_brief = self.history.failures().filter(|since| self.is_brief(*since)).min();
+        let first_brief = self
+            .history
+            .failure_starts()
+            .filter(|since| self.is_brief(*since))
+            .min();
         self.history
             .growth
             .join_before(first_brief.unwrap_or(self.now), self.policy.scale_up.window);

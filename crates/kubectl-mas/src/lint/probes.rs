@@ -32,7 +32,7 @@ pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Met
             }
             Cause::ProbeFailed(_) => {
                 let message = format!("the operator would not scale down: {}", explain::cause(&cause));
-                found.mistakes.push(Mistake::new(Rule::ProbeFailed, QUERY, message));
+                found.mistakes.push(Mistake::new(Rule::ProbeFailed, QUERY, message).better("after a timeout, use cheaper selectors".to_owned()));
             }
             Cause::LateSamples { selector, age, .. } => found.notes.push(format!(
                 "the samples of {selector} arrive late: the newest is {} old. The operator allows for a delay of up to {limit}, and reacts that much later",

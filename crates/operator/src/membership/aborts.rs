@@ -41,7 +41,7 @@ pub(super) fn name_gate(text: &str, gate: Option<&str>) -> String {
 
 /// Returns whether the member's pod was replaced, or its container has exited, since the operation began.
 fn has_restarted(operation: &Operation, check: &MemberCheck) -> bool {
-    let Some(pod) = check.live.object(operation.member.ordinal) else {
+    let Some(pod) = check.live.pod_object(operation.member.ordinal) else {
         return false;
     };
     if pod.metadata.uid != operation.member.uid {

@@ -47,20 +47,20 @@ pub(super) struct LiveTarget {
     /// The start and readiness times of the pods, by UID.
     pub times: BTreeMap<String, PodTimes>,
     /// The pods that the target owns.
-    objects: Vec<v1::Pod>,
+    pod_objects: Vec<v1::Pod>,
     /// The spec of the pod template.
-    pub template: Option<Box<v1::PodSpec>>,
+    pub pod_template: Option<Box<v1::PodSpec>>,
     /// Whether `podManagementPolicy` is `OrderedReady`, so that a pod is created only when all lower ones are Ready.
     is_ordered: bool,
     /// The names of the `volumeClaimTemplates`.
-    templates: Vec<String>,
+    claim_templates: Vec<String>,
 }
 
 impl LiveTarget {
     /// Returns the pod with this ordinal.
-    pub(super) fn object(&self, ordinal: u32) -> Option<&v1::Pod> {
+    pub(super) fn pod_object(&self, ordinal: u32) -> Option<&v1::Pod> {
         let name = format!("{}-{ordinal}", self.cluster.target);
-        self.objects
+        self.pod_objects
             .iter()
             .find(|pod| pod.metadata.name.as_ref() == Some(&name))
     }
@@ -135,9 +135,9 @@ impl Reader<'_> {
             },
             is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
             times: own.iter().filter_map(|pod| Some((pod.uid()?, times(pod)))).collect(),
-            objects: own,
-            template: spec.template.spec.map(Box::new),
-            templates: spec
+            pod_objects: own,
+            pod_template: spec.template.spec.map(Box::new),
+            claim_templates: spec
                 .volume_claim_templates
                 .unwrap_or_default()
                 .iter()
@@ -174,7 +174,7 @@ impl Reader<'_> {
     /// `Unknown` if the data may be on another volume.
     pub(super) async fn data(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
         let claims = self.claims(live, ordinal).await?;
-        let elsewhere = if live.template.as_deref().is_some_and(keeps_data) {
+        let elsewhere = if live.pod_template.as_deref().is_some_and(keeps_data) {
             Fact::Unknown
         } else {
             Fact::No
@@ -185,7 +185,7 @@ impl Reader<'_> {
     async fn claims(&self, live: &LiveTarget, ordinal: u32) -> Result<Vec<PersistentVolumeClaim>, ApiError> {
         let api: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), self.namespace);
         let mut claims = Vec::new();
-        for template in &live.templates {
+        for template in &live.claim_templates {
             let name = format!("{template}-{}-{ordinal}", self.name);
             let found = self.guard.read("read the claim", api.get_opt(&name)).await;
             claims.extend(found.map_err(|error| self.to_api_error(error, "get", "get persistentvolumeclaims"))?);
@@ -205,7 +205,7 @@ impl Reader<'_> {
         let covers = |budget: &PodDisruptionBudget| {
             let selector = budget.spec.as_ref().and_then(|spec| spec.selector.clone());
             let selector = selector.and_then(|selector| Selector::try_from(selector).ok());
-            selector.is_some_and(|selector| live.objects.iter().any(|pod| selector.matches(pod.labels())))
+            selector.is_some_and(|selector| live.pod_objects.iter().any(|pod| selector.matches(pod.labels())))
         };
         Ok(all
             .items
@@ -479,10 +479,10 @@ mod tests {
                 tls: None,
             },
             times: BTreeMap::new(),
-            objects: Vec::new(),
+            pod_objects: Vec::new(),
             is_ordered,
-            templates: Vec::new(),
-            template: None,
+            claim_templates: Vec::new(),
+            pod_template: None,
         };
         let why = live(true, false).blocked_by_ordering(1).unwrap();
         insta::assert_snapshot!(why);

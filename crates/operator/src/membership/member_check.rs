@@ -60,8 +60,8 @@ impl MemberCheck {
     /// Returns the examined member's liveness probe, if it fails during a leave. The pod template counts too, because a
     /// service mesh rewrites a pod's probes.
     pub(super) fn unsafe_probe(&self) -> Option<UnsafeProbe> {
-        let pod = self.live.object(self.about).and_then(|pod| pod.spec.as_ref());
-        let mut specs = pod.into_iter().chain(self.live.template.as_deref());
+        let pod = self.live.pod_object(self.about).and_then(|pod| pod.spec.as_ref());
+        let mut specs = pod.into_iter().chain(self.live.pod_template.as_deref());
         specs.find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
     }
 

@@ -161,7 +161,11 @@ pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> O
     if state.is_out_of_time
         && let Some(probe) = check.unsafe_probe()
     {
-        let message = format!("the step move ends early, and {}; {}", state.describe(), probe.warning);
+        let message = format!(
+            "the operator has stopped moving clients early: {}; {}",
+            state.describe(),
+            probe.warning
+        );
         return Some(EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, message));
     }
     let message = format!(

@@ -110,9 +110,9 @@ pub(crate) async fn check(
 }
 
 /// Adds what the checks have found to the inputs of the next decision.
-pub(crate) fn apply(checks: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Autoscaler) {
+pub(crate) fn apply(outcomes: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut Autoscaler) {
     let findings = &mut seen.details.findings;
-    for RateCheck { metric, result, found } in checks {
+    for RateCheck { metric, result, found } in outcomes {
         let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
         let is_empty = result.kind == ResultKind::Empty;
         match found {

@@ -86,7 +86,7 @@ impl TargetError {
 pub(crate) enum KindError {
     /// The API server does not serve the kind.
     #[error(
-        "the API server serves no kind {kind} in {api_version}: unless its CRD is missing, {RECREATE} {} in spec.scaleTargetRef",
+        "the API server serves no kind {kind} in {api_version}: install its CRD, or {RECREATE} {} in spec.scaleTargetRef",
         successor(api_version)
     )]
     Unknown {
