@@ -1,51 +1,23 @@
 //! The `replay` command: shows how an autoscaler would have scaled on the past load in Prometheus.
 //!
-//! The modules run in this order, and `fleet` runs them for many autoscalers. Only `gather` queries Prometheus.
+//! The folders run in this order, and `fleet` runs them for many autoscalers. `timeline` holds the data, and `outcome` the
+//! result.
 //!
 //! ```text
-//! choose -> gather -> simulate -> score, trust -> diagnosis, holdout -> outcome -> conclusion, summary -> terminal, page
-//! ```
-//!
-//! `diagnosis` and `holdout` try other settings through these modules:
-//!
-//! ```text
-//! suggest -> trial -> total_load, forecasts, simulate, skip -> change, patch
+//! fetch -> simulation -> advice -> render
 //! ```
 
-mod budgets;
-mod caveats;
-mod change;
-mod choose;
-mod conclusion;
-mod diagnosis;
-mod first_run;
+mod advice;
+mod fetch;
 mod fleet;
-mod forecasts;
-mod gather;
 mod grid;
-mod holdout;
-mod need;
 #[cfg(test)]
 mod numbers;
 mod outcome;
-mod page;
-mod patch;
-mod plot;
 mod progress;
-mod queries;
-mod queue;
-mod ranges;
-mod record;
-mod score;
-mod simulate;
-mod skip;
-mod suggest;
-mod summary;
-mod terminal;
+mod render;
+mod simulation;
 mod timeline;
-mod total_load;
-mod trial;
-mod trust;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -53,12 +25,20 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 
-use self::choose::Choice;
-use self::gather::Gatherer;
+use self::advice::diagnosis;
+use self::fetch::choose;
+use self::fetch::choose::Choice;
+use self::fetch::gather;
+use self::fetch::gather::Gatherer;
+use self::fetch::queries::Hints;
+use self::fetch::ranges::Ranges;
 use self::grid::Grid;
 use self::outcome::Outcome;
-use self::queries::Hints;
-use self::ranges::Ranges;
+use self::render::conclusion;
+use self::render::page;
+use self::render::plot;
+use self::render::summary;
+use self::render::terminal;
 use self::timeline::{Loads, Timeline};
 use crate::cluster::Cluster;
 use crate::prometheus::{self, Server};

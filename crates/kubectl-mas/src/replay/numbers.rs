@@ -10,11 +10,11 @@ use jiff::civil::DateTime;
 use plotters::prelude::*;
 use serde_json::{Value, json};
 
-use super::forecasts::{Forecasts, forecasts};
 use super::grid::Grid;
-use super::need::Need;
-use super::score::Score;
-use super::simulate::Simulation;
+use super::simulation::forecasts::{Forecasts, forecasts};
+use super::simulation::need::Need;
+use super::simulation::score::Score;
+use super::simulation::simulate::Simulation;
 use super::tests::choose;
 use super::tests::manifest;
 use super::timeline::{Load, Loads, Sample, Sharing, Timeline};

@@ -11,12 +11,12 @@ use jiff::SignedDuration;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::choose::{Choice, Workloads, only};
-use super::conclusion::conclusion;
+use super::fetch::choose::{Choice, Workloads, only};
 use super::grid::Grid;
 use super::outcome::Outcome;
+use super::render::conclusion::conclusion;
+use super::render::{page, summary, terminal};
 use super::timeline::{Load, Loads, Record, ReplicaCount, ReplicaCounts, Sample, Sharing, Timeline};
-use super::{page, summary, terminal};
 use crate::manifest::Manifest;
 use crate::selection::Filter;
 use crate::setting::Setting;

@@ -4,10 +4,10 @@ use anyhow::Result;
 
 use super::report::{Fleet, amounts};
 use super::row::{Replay, Row};
-use crate::replay::diagnosis::Severity;
+use crate::replay::advice::diagnosis::Severity;
 use crate::replay::outcome::Outcome;
-use crate::replay::page::{self, element, escaped};
-use crate::replay::summary::{self, Block};
+use crate::replay::render::page::{self, element, escaped};
+use crate::replay::render::summary::{self, Block};
 use crate::replay::timeline::Timeline;
 
 const HEAD: [&str; 7] = [

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use serde::Serialize;
 
-use crate::replay::score::Score;
+use crate::replay::simulation::score::Score;
 use crate::replay::timeline::Requests;
 
 const HOURS_IN_A_MONTH: f64 = 730.0;

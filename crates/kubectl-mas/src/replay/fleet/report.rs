@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::prices::{Cost, Prices};
 use super::row::Row;
 use super::totals::Totals;
-use crate::replay::diagnosis::Severity;
+use crate::replay::advice::diagnosis::Severity;
 use crate::text::{counted, figure, percent, shortened};
 use crate::time::clock;
 

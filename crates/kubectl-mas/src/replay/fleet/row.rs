@@ -8,12 +8,12 @@ use serde::Serialize;
 
 use super::prices::{Cost, Prices};
 use crate::manifest::Manifest;
-use crate::replay::choose::Deployed;
-use crate::replay::conclusion::{cautions, conclusion, first_run_notes};
-use crate::replay::diagnosis::{Diagnosis, Problem, Severity};
+use crate::replay::advice::diagnosis::{Diagnosis, Problem, Severity};
+use crate::replay::advice::trial::Suggestion;
+use crate::replay::fetch::choose::Deployed;
 use crate::replay::outcome::{Identity, Outcome};
-use crate::replay::score::Score;
-use crate::replay::trial::Suggestion;
+use crate::replay::render::conclusion::{cautions, conclusion, first_run_notes};
+use crate::replay::simulation::score::Score;
 use crate::selection::Name;
 use crate::setting::Setting;
 use crate::text::percent;

@@ -3,9 +3,9 @@
 use super::prices::Cost;
 use super::report::Fleet;
 use super::row::{Replay, Row};
-use crate::replay::diagnosis::Severity;
-use crate::replay::summary::Block;
-use crate::replay::terminal;
+use crate::replay::advice::diagnosis::Severity;
+use crate::replay::render::summary::Block;
+use crate::replay::render::terminal;
 use crate::text::{columns, figure, one_line, percent, shortened};
 
 /// The title of a column, and the function that returns its cell.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::prices::Cost;
 use super::row::Row;
-use crate::replay::diagnosis::Severity;
+use crate::replay::advice::diagnosis::Severity;
 
 /// The sums over some workloads. A workload with several autoscalers counts once.
 #[derive(Debug, Default, Serialize)]

@@ -6,8 +6,8 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{Case, choose, manifest};
-use crate::replay::conclusion::conclusion;
-use crate::replay::diagnosis::{Problem, Severity};
+use crate::replay::advice::diagnosis::{Problem, Severity};
+use crate::replay::render::conclusion::conclusion;
 use crate::replay::timeline::{ReplicaCount, Sharing, TotalQuery};
 
 const DAY: usize = 24 * 60;

@@ -5,13 +5,13 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{Case, choose, manifest};
-use crate::replay::conclusion::conclusion;
-use crate::replay::diagnosis::Problem;
-use crate::replay::forecasts::forecasts;
-use crate::replay::need::needs;
+use crate::replay::advice::diagnosis::Problem;
 use crate::replay::outcome::Outcome;
-use crate::replay::score::Score;
-use crate::replay::simulate::Simulation;
+use crate::replay::render::conclusion::conclusion;
+use crate::replay::simulation::forecasts::forecasts;
+use crate::replay::simulation::need::needs;
+use crate::replay::simulation::score::Score;
+use crate::replay::simulation::simulate::Simulation;
 use crate::replay::timeline::{Loads, ReplicaCount, Sharing};
 
 const DAY: usize = 24 * 60;

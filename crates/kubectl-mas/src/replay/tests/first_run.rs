@@ -4,8 +4,8 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{Case, choose, manifest};
-use crate::replay::conclusion::conclusion;
-use crate::replay::diagnosis::Problem;
+use crate::replay::advice::diagnosis::Problem;
+use crate::replay::render::conclusion::conclusion;
 use crate::replay::timeline::ReplicaCount;
 
 /// Some minutes of a record, with their replicas and their Ready pods.

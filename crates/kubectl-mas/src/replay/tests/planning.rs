@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 
 use super::choose;
 use super::{Case, PEAK, manifest};
+use crate::replay::advice::suggest::is_worth_suggesting;
 use crate::replay::outcome::Outcome;
-use crate::replay::score::Score;
-use crate::replay::suggest::is_worth_suggesting;
+use crate::replay::render::{page, summary, terminal};
+use crate::replay::simulation::score::Score;
 use crate::replay::timeline::{Loads, Sharing, TotalQuery};
-use crate::replay::{page, summary, terminal};
 
 /// Returns days on which the load is 700, and 2,800 from 09:00 to 17:00, each with up to 3 % of noise.
 fn daily_step(more: &Value, settings: &[&str], days: usize) -> Case {

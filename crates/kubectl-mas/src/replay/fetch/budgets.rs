@@ -1,0 +1,114 @@
+//! Finds the replica counts at which the `PodDisruptionBudget`s of a workload still allow an eviction.
+
+use std::collections::{BTreeMap, HashMap};
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use kube::ResourceExt;
+use kube::core::{DynamicObject, Selector, SelectorExt};
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::manifest::Manifest;
+
+const BUDGET: &str = "PodDisruptionBudget";
+
+/// The budgets that could be read.
+pub(crate) struct AllBudgets {
+    by_namespace: HashMap<String, Vec<Value>>,
+    /// The reason why there may be others.
+    doubt: Option<&'static str>,
+}
+
+impl AllBudgets {
+    pub(crate) fn from_manifests(manifests: &[Manifest]) -> Self {
+        let mut by_namespace = HashMap::<String, Vec<Value>>::new();
+        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
+            let namespace = budget.identity()[0].to_owned();
+            by_namespace.entry(namespace).or_default().push(budget.object.clone());
+        }
+        Self {
+            by_namespace,
+            doubt: Some("only the PodDisruptionBudgets in the files were read"),
+        }
+    }
+
+    pub(crate) async fn read_cluster(&mut self, cluster: &Cluster, all_namespaces: bool) {
+        let keep = |it: &DynamicObject| {
+            let budget = json!({"metadata": {"name": it.name_any()}, "spec": it.data["spec"]});
+            (it.namespace().unwrap_or_default(), budget)
+        };
+        let listed = cluster.pages(("policy", "v1", BUDGET), all_namespaces, None, keep);
+        let Ok(Some(budgets)) = listed.await else {
+            self.doubt = Some("the PodDisruptionBudgets could not be listed");
+            return;
+        };
+        self.doubt = None;
+        for (namespace, budget) in budgets {
+            self.by_namespace.entry(namespace).or_default().push(budget);
+        }
+    }
+
+    pub(crate) fn of(&self, namespace: &str, workload: Option<&Value>) -> Budgets {
+        let all = self.by_namespace.get(namespace).map_or(&[][..], Vec::as_slice);
+        Budgets::new(all, workload, self.doubt)
+    }
+}
+
+/// The budgets that select the pods of one workload.
+#[derive(Debug, Default)]
+pub(crate) struct Budgets {
+    selecting: Vec<Value>,
+    /// The reason why there may be others.
+    pub(crate) doubt: Option<&'static str>,
+}
+
+impl Budgets {
+    /// Chooses among the budgets of the workload's namespace. If its labels are unknown, each may select its pods.
+    fn new(all: &[Value], workload: Option<&Value>, doubt: Option<&'static str>) -> Self {
+        let labels = workload.map(|it| it["spec"]["template"]["metadata"]["labels"].clone());
+        let labels: Option<BTreeMap<String, String>> = labels.and_then(|it| serde_json::from_value(it).ok());
+        let mut selecting = Vec::new();
+        for budget in all {
+            let Ok(selector) = serde_json::from_value::<LabelSelector>(budget["spec"]["selector"].clone()) else {
+                continue;
+            };
+            let selects = match (Selector::try_from(selector), &labels) {
+                (Ok(selector), Some(labels)) => selector.matches(labels),
+                _ => true,
+            };
+            if selects {
+                selecting.push(budget.clone());
+            }
+        }
+        Self { selecting, doubt }
+    }
+
+    /// Returns the name of a budget that allows no eviction at this replica count. The pods of other workloads do not
+    /// count, because those may scale down too.
+    pub(crate) fn blocking(&self, replicas: u32) -> Option<&str> {
+        let blocks = |budget: &&Value| {
+            let [available, unavailable] =
+                ["minAvailable", "maxUnavailable"].map(|field| pods(&budget["spec"][field], replicas));
+            available >= Some(replicas.into()) || unavailable == Some(0)
+        };
+        let budget = self.selecting.iter().find(blocks)?;
+        Some(budget["metadata"]["name"].as_str().unwrap_or_default())
+    }
+}
+
+/// Converts a number or a percentage to pods. Kubernetes rounds up.
+fn pods(written: &Value, replicas: u32) -> Option<u64> {
+    let Some(text) = written.as_str() else {
+        return written.as_u64();
+    };
+    match text.trim().strip_suffix('%') {
+        Some(percent) => Some(
+            percent
+                .parse::<u64>()
+                .ok()?
+                .saturating_mul(replicas.into())
+                .div_ceil(100),
+        ),
+        None => text.trim().parse().ok(),
+    }
+}
