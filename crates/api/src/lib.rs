@@ -1,15 +1,16 @@
 //! The project's custom resources, and the conditions and reasons that the operator reports.
 //!
-//! - [`v1beta1`]: the autoscaler version that users write. It also accepts the metrics of a `HorizontalPodAutoscaler`.
-//!   [`v1beta1::Autoscaler`] is its typed resource, and [`v1beta1::Spec`] has all its fields.
-//! - [`MetricAutoscaler`]: the `v1alpha1` autoscaler, which has only PromQL metrics. Its doc comments are the text of
-//!   `kubectl explain`. A get and replace with this type deletes the fields that only `v1beta1` has.
+//! Start with [`Autoscaler`], the typed resource, and its [`Spec`] and [`Status`]. They have every field.
+//!
+//! - [`v1beta1`]: the version that users write, with the types of those fields.
 //! - [`annotations`]: the annotations that users can set on an autoscaler.
 //! - [`MembershipProfile`]: the description of how members leave and join one kind of clustered application.
 //! - [`conditions`]: every condition type and reason, with its meaning and the action to take.
-//! - [`parse()`]: parses an untyped object, so that one invalid object does not affect the others.
+//! - [`Spec::parse`]: parses an untyped object, so that one invalid object does not affect the others.
 //! - [`convert`]: converts a spec to the core's policy, or returns an error that names the invalid field.
 //! - [`schema`]: the CRDs exactly as they are installed.
+//! - [`v1alpha1`]: the stored version. A get and replace with its type, [`MetricAutoscaler`], deletes the fields that only
+//!   `v1beta1` has.
 //!
 //! Every optional field is an `Option` with `skip_serializing_if`. [`convert`] checks the bounds of each field again,
 //! in case the installed CRD is older.
@@ -44,6 +45,9 @@ pub mod selector;
 pub mod status;
 pub mod v1alpha1;
 pub mod v1beta1;
+
+#[doc(inline)]
+pub use v1beta1::{Autoscaler, Spec, Status};
 
 pub use autoscaler::{Cooldown, Fallback, Membership, MetricAutoscaler, MetricAutoscalerSpec, Mode, ScaleTargetRef};
 pub use behavior::{Behavior, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy};
