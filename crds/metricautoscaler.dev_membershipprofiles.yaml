@@ -1757,6 +1757,31 @@ spec:
                     type: integer
                     maximum: 32
                     minimum: 1
+                  failingProbes:
+                    description: "The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves the step out if the container would restart during it. Default: none."
+                    type: object
+                    properties:
+                      paths:
+                        description: "The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none."
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 1024
+                          minLength: 1
+                        maxItems: 16
+                      ports:
+                        description: "The names or numbers of the container ports that close, as strings. A number also matches in an exec command. Default: none."
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 15
+                          minLength: 1
+                        maxItems: 16
+                      safePath:
+                        description: "An HTTP path that keeps succeeding, which the warning suggests. Default: none."
+                        type: string
+                        maxLength: 1024
+                        minLength: 1
                   waitSeconds:
                     description: "The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer than a client takes to reconnect."
                     type: integer

@@ -292,7 +292,7 @@ spec:
                 description: |-
                   The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and whenNaN can change this.
 
-                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`
+                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
                 items:
                   properties:
                     name:
@@ -322,6 +322,8 @@ spec:
                             Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without perPod, the result must be one number.
 
                             Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
+
+                            The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
                           properties:
@@ -1366,7 +1368,7 @@ spec:
 
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
-                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(mqtt_publish_received[5m]))'}, target: {averageValue: 100}}`
+                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
                 type: array
                 items:
                   type: object
@@ -1944,6 +1946,8 @@ spec:
                             Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without perPod, the result must be one number.
 
                             Pods of other workloads are ignored. For a pod that has not started or has no series, the operator assumes the value that makes the change of the replica count smaller. For a scale-down, a pod that is younger than the range of the query counts as if its value were exactly averageValue.
+
+                            The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
                           type: object
