@@ -158,6 +158,7 @@ async fn commented_manifest_scales_is_described_as_in_the_guide_and_falls_back()
     let _operator = env.operator().await;
     env.typed("apply -f -", &marked("common-fields")[0]).await.unwrap();
     env.wait_summary_mentions("web", &["holding at 3"]).await;
+    env.wait_replicas("Deployment", "web", 3).await;
     let described = env.shell("kubectl describe mas web").await;
     let fields = |text: &str| -> Vec<String> {
         let names = text.lines().filter_map(|line| Some(line.split_once(':')?.0));
