@@ -184,7 +184,10 @@ async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_r
             env.namespace
         );
         let spec = TestEnv::spec_of("cpu", &format!("query: '{query}', perPod: {{}}"));
-        env.apply_autoscaler("web", "StatefulSet", "web", &spec).await;
+        env.plane
+            .apply(&env.autoscaler_manifest("web", "StatefulSet", "web", &spec))
+            .await
+            .unwrap();
     };
     apply("59s").await;
     env.wait_summary_mentions("web", &["1 without a value", "longer range", "four scrapes"])

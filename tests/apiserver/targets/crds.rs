@@ -96,11 +96,16 @@ async fn m23_summary_names_an_outdated_crd_for_as_long_as_it_drops_the_times_of_
     let maximum = std::cell::Cell::new(20);
     let wait_until_named = async |is_named: bool| {
         eventually("the summary follows the CRD", DEADLINE, || async {
-            env.edit(
-                "web",
-                json!({"spec": {"maxReplicas": maximum.replace(maximum.get() + 1)}}),
-            )
-            .await;
+            let edit = Patch::Merge(json!({"spec": {"maxReplicas": maximum.replace(maximum.get() + 1)}}));
+            // The API server can fail a request while it replaces the CRD.
+            if env
+                .api(KIND)
+                .patch("web", &PatchParams::default(), &edit)
+                .await
+                .is_err()
+            {
+                return false;
+            }
             operator.wait_evaluations(2).await;
             env.status("web")
                 .await
