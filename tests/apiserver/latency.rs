@@ -296,12 +296,16 @@ async fn time_of_a_scale_up_on_latency_with_the_guides_manifest() {
             service.serve(needed).await;
             (service.outcome.seconds_until(needed + unready), service.outcome.peak())
         };
-        let results = join_all([&guide, &without_ingress, &formula].map(measure)).await;
+        // Without the ingress, the requests of a single pod can cap the replicas at their count, as the guide warns.
+        let specs = [&guide, &formula, &without_ingress]
+            .into_iter()
+            .take(if pods - unready > 1 { 3 } else { 2 });
+        let results = join_all(specs.map(measure)).await;
         println!("{pods} to {needed} pods, {unready} unready, scrapes every {scrape} s: {results:?}");
-        let ((seconds, peak), (seconds_of_formula, _)) = (results[0], results[2]);
+        let ((seconds, peak), (seconds_of_formula, _)) = (results[0], results[1]);
         seconds <= seconds_of_formula + 90 && peak <= 2 * needed
     };
-    println!("(seconds, peak) for the guide, the guide without the ingress, and the formula of the HPA");
+    println!("(seconds, peak) for the guide, the formula of the HPA, and the guide without the ingress");
     let rises = [(3, 6, 0), (3, 14, 0), (3, 14, 2), (10, 14, 5)].into_iter();
     let runs = rises.flat_map(|rise| [compare(rise, 15), compare(rise, 30)]);
     assert_eq!(join_all(runs).await, [true; 8]);
