@@ -37,7 +37,6 @@ use crate::{Direction, Policy, Replicas, Seconds};
 
 /// The history of one autoscaler. It is valid for one target, identified by its UID.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub struct History {
     /// The replica count at the last evaluation. A different count now means an external change (R14, R15).
     pub last_replicas: Option<Replicas>,
@@ -70,9 +69,6 @@ pub struct History {
     /// Whether the next decision must fill the stabilization windows with substitutes for missed recommendations. It is
     /// not stored.
     pub(crate) refill: bool,
-    /// For each metric that has made a proposal under this leader, the time since which it has made none. It is not
-    /// stored, and only the scale-up window uses it (R13).
-    pub(crate) no_proposal_since: BTreeMap<String, Option<Timestamp>>,
 }
 
 /// A gap in the data of one metric.
@@ -196,12 +192,6 @@ impl History {
         .chain(self.not_fresh_since.values().copied())
         .chain(gaps)
         .max()
-    }
-
-    /// Returns the times since which metrics have not been Fresh, or have made no proposal.
-    pub(crate) fn failure_starts(&self) -> impl Iterator<Item = Timestamp> {
-        let no_proposal = self.no_proposal_since.values().flatten();
-        self.not_fresh_since.values().chain(no_proposal).copied()
     }
 
     /// Records a replica change that has been made.

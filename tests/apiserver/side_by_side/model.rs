@@ -37,7 +37,7 @@ pub(crate) struct Model<'a> {
     known: Option<i64>,
     /// The time of the last scale-down or external replica change.
     removed: Option<Timestamp>,
-    /// For each metric, the times since which it has had no count, and has blocked a scale-down.
+    /// For each metric, the time since which it has blocked a scale-down.
     blocking: Vec<Option<Timestamp>>,
 }
 

@@ -6,8 +6,8 @@ use jiff::{SignedDuration, Timestamp};
 use super::Pipeline;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
-use crate::history::horizon;
-use crate::{Change, ChangeCause, History, Replicas, Standing};
+use crate::history::{Gap, horizon};
+use crate::{Change, ChangeCause, History, Replicas, Standing, WhenMissing};
 
 /// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
 /// a new pod's wait for its first scrape, and than the replacement of a scrape target.
@@ -76,9 +76,9 @@ impl Pipeline<'_> {
         // A failure that began during the interruption may be older than it seems, so it must not count as brief.
         let is_in_doubt = !self.policy.scale_up.window.is_zero()
             && self
-                .history
-                .failure_starts()
-                .any(|began| began <= since && self.is_brief(began));
+                .failures(&self.history)
+                .into_iter()
+                .any(|(_, began)| began <= since && self.is_brief(began));
         if self.now.duration_since(since) >= longest && !is_in_doubt {
             self.history.uncertain_since = None;
         }
@@ -115,7 +115,7 @@ impl Pipeline<'_> {
         self.fill_in_missed_readings(stored, wanted);
         // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
         if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
-            let last_failure = self.history.failure_starts().max();
+            let last_failure = self.failures(&self.history).into_iter().map(|(_, since)| since).max();
             self.history
                 .growth
                 .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
@@ -126,48 +126,52 @@ impl Pipeline<'_> {
     /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).
     /// Otherwise the lower recommendations of the other metrics would restart that window at each failed scrape.
     fn fill_in_missed_readings(&mut self, stored: &History, wanted: Replicas) {
-        self.history.no_proposal_since.clear();
-        if self.policy.scale_up.window.is_zero() {
+        let (before, failures) = (self.failures(stored), self.failures(&self.history));
+        if before == failures {
             return;
         }
-        let mut ended = Vec::new();
-        for step in &self.trail.metrics {
-            let name = &step.metric;
-            let before = stored.no_proposal_since.get(name).copied();
-            if let Some(proposal) = step.proposal {
-                self.history.no_proposal_since.insert(name.clone(), None);
-                ended.push((before.flatten(), proposal.replicas));
-                if step.blocks_since().is_none() {
-                    ended.push((stored.not_fresh_since.get(name).copied(), proposal.replicas));
-                }
-            } else if let Some(since) = before {
-                self.history
-                    .no_proposal_since
-                    .insert(name.clone(), since.or(Some(self.now)));
-            }
-        }
-        if stored.failure_starts().eq(self.history.failure_starts()) {
-            return;
-        }
-        for (since, proposed) in ended {
-            if let Some(since) = since
+        for (metric, since) in before {
+            if !failures.contains(&(metric, since))
+                && let Some(step) = self.trail.metrics.get(metric)
+                && let Some(proposal) = step.proposal
+                && step.blocks_since().is_none()
                 && self.is_brief(since)
                 && self.history.uncertain_since.is_none_or(|resumed| since > resumed)
             {
                 // A single failure delays no scale-up. A longer one must not make another metric's spike look lasting.
                 let is_single = self.now.duration_since(since) < self.policy.interval.duration() * 2;
-                let replicas = if is_single { wanted } else { proposed.min(wanted) };
+                let replicas = if is_single {
+                    wanted
+                } else {
+                    proposal.replicas.min(wanted)
+                };
                 self.history.growth.raise_from(since, replicas);
             }
         }
-        let first_brief = self
-            .history
-            .failure_starts()
+        let first_brief = failures
+            .into_iter()
+            .map(|(_, since)| since)
             .filter(|since| self.is_brief(*since))
             .min();
         self.history
             .growth
             .join_before(first_brief.unwrap_or(self.now), self.policy.scale_up.window);
+    }
+
+    /// Returns the index of each metric that is not Fresh, or is ignored for lack of series, and when that began.
+    fn failures(&self, history: &History) -> Vec<(usize, Timestamp)> {
+        let mut failures = Vec::new();
+        for (index, metric) in self.policy.metrics.iter().enumerate() {
+            if let Some(since) = history.not_fresh_since.get(&metric.name) {
+                failures.push((index, *since));
+            }
+            if let (WhenMissing::Ignore, Some(Gap::Since(since))) =
+                (metric.when_missing, history.gaps.get(&metric.name))
+            {
+                failures.push((index, *since));
+            }
+        }
+        failures
     }
 
     /// Returns whether all metrics that block scaling down began to block it only a short time ago. Returns false after

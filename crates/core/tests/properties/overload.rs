@@ -205,8 +205,6 @@ impl Overload {
                 due = due.max(evaluations(rule.period));
             }
         }
-        // The start of a failure is stored only if a Fresh metric then begins to block a scale-down.
-        let is_stored = !self.is_partial && self.policy.metrics[0].when_missing != WhenMissing::Ignore;
         let mut failed_in_a_row = 0;
         for number in 0..HORIZON {
             if self.failures[0].contains(number) {
@@ -214,8 +212,8 @@ impl Overload {
                 failed_in_a_row += 1;
                 continue;
             }
-            let has_new_leader = (number - failed_in_a_row - 1..number).any(|it| self.handovers.contains(it));
-            if failed_in_a_row >= LASTING || failed_in_a_row > 0 && has_new_leader && !is_stored {
+            // A metric that is never Fresh is in a lasting failure.
+            if failed_in_a_row >= LASTING || failed_in_a_row > 0 && self.is_partial {
                 due = due.max(number + window + tenth);
             }
             if self.waits.contains(number) {

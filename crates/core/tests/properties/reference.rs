@@ -1,10 +1,10 @@
 //! A reference operator that is never interrupted. It keeps every single recommendation, and computes the largest
 //! change that a decision may make.
 
-use std::collections::BTreeMap;
-
-use autoscaler_core::history::Runs;
-use autoscaler_core::{Change, Decision, Direction, History, Observation, Policy, Replicas, Seconds, decide};
+use autoscaler_core::history::{Gap, Runs};
+use autoscaler_core::{
+    Change, Decision, Direction, History, Observation, Policy, Replicas, Seconds, WhenMissing, decide,
+};
 use jiff::Timestamp;
 
 /// The state of the reference operator.
@@ -15,8 +15,6 @@ pub(super) struct Reference {
     shrink: Vec<(Timestamp, Replicas)>,
     /// Every recommendation for the scale-up window, with its time.
     growth: Vec<(Timestamp, Replicas)>,
-    /// For each metric that has made a proposal, the time since which it has made none.
-    no_proposal_since: BTreeMap<String, Option<Timestamp>>,
 }
 
 /// The reference operator's result for one evaluation.
@@ -99,23 +97,23 @@ impl Reference {
             .as_slice()
             .last()
             .map_or(Replicas::ZERO, |run| run.min);
-        for step in decision.metrics() {
-            let Some(proposal) = step.proposal else {
-                if let Some(since) = self.no_proposal_since.get_mut(&step.metric) {
-                    since.get_or_insert(now);
-                }
+        for (step, metric) in decision.metrics().zip(&policy.metrics) {
+            let (Some(proposal), None) = (step.proposal, step.blocks_since()) else {
                 continue;
             };
-            let mut ended = Vec::from_iter(self.no_proposal_since.insert(step.metric.clone(), None).flatten());
-            if step.blocks_since().is_none() {
-                ended.extend(alone.not_fresh_since.get(&step.metric).copied());
+            let mut ended = Vec::from_iter(alone.not_fresh_since.get(&step.metric));
+            if let Some(gap @ Gap::Since(since)) = alone.gaps.get(&step.metric)
+                && metric.when_missing == WhenMissing::Ignore
+                && decision.history.gaps.get(&step.metric) != Some(gap)
+            {
+                ended.push(since);
             }
             for since in ended
                 .into_iter()
-                .filter(|since| now.duration_since(*since).as_mins() < 2)
+                .filter(|since| now.duration_since(**since).as_mins() < 2)
             {
-                let is_single = now.duration_since(since) < policy.interval.duration() * 2;
-                for (_, count) in self.growth.iter_mut().filter(|(at, _)| *at >= since) {
+                let is_single = now.duration_since(*since) < policy.interval.duration() * 2;
+                for (_, count) in self.growth.iter_mut().filter(|(at, _)| at >= since) {
                     *count = (*count).max(if is_single { wanted } else { proposal.replicas });
                 }
             }

@@ -44,7 +44,7 @@ impl Fraction {
 }
 
 impl Model<'_> {
-    /// Returns the recommendation, and two entries for each metric: its count, and the same unless it blocks a scale-down.
+    /// Returns the recommendation, and each metric's count unless it blocks a scale-down.
     pub(super) fn propose(&self, evaluation: &Evaluation, pods: &Pods) -> (Proposed, Vec<Option<i64>>) {
         let spec = i64::from(evaluation.spec);
         let mut fresh = Vec::with_capacity(evaluation.samples.len());
@@ -60,7 +60,7 @@ impl Model<'_> {
                 Kind::AverageValue => Some(self.by_total(load, spec, i64::from(evaluation.status))),
                 Kind::Pods => self.by_pods(evaluation, pods, spec),
             });
-            fresh.extend([count, if partial { None } else { count }]);
+            fresh.push(if partial { None } else { count });
             let Some(count) = count else { continue };
             best = Some(best.map_or(count, |best| best.max(count)));
         }
