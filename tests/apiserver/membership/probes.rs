@@ -81,6 +81,8 @@ async fn m24_liveness_probe_on_health_raises_a_warning_and_the_leave_ends_withou
 async fn m24_without_failing_probes_in_the_profile_the_broker_is_killed_and_the_abort_says_so() {
     let mut probes = old_charts();
     probes["livenessProbe"]["periodSeconds"] = json!(1);
+    // The step must have begun by then.
+    probes["livenessProbe"]["failureThreshold"] = json!(60);
     let (case, operator) = start(probes).await;
     case.edit_profile(json!({"moveClients": {"failingProbes": null}})).await;
     operator.wait_evaluations(3).await;
