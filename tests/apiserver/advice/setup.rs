@@ -76,7 +76,13 @@ async fn summary_of_a_blocked_cluster_begins_with_the_cause_until_that_is_gone()
     let env = TestEnv::new("blocked-cluster").await;
     env.rights_are_missing();
     env.set_load(300.0).await;
-    env.workload("StatefulSet", "web", 1).await;
+    // A pod without a node has no address, so the operator sends it no request.
+    let gated = "spec: {schedulingGates: [{name: never}], containers";
+    env.create(
+        &env.workload_manifest("StatefulSet", "web", 1)
+            .replace("spec: {containers", gated),
+    )
+    .await;
     env.autoscale("web", "StatefulSet", "web", "  membership: {profileName: vernmq}\n")
         .await;
     let _operator = env.operator().await;

@@ -143,8 +143,7 @@ impl Commands<'_> {
             "--manage-all-nodes=false".to_owned(),
             "--manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake".to_owned(),
             "--node-lease-duration-seconds=0".to_owned(),
-            // Loopback, because an operator sends requests to the pods of a stateful cluster.
-            "--cidr=127.255.0.0/16".to_owned(),
+            "--cidr=10.128.0.0/16".to_owned(),
             "--node-ip=10.127.0.1".to_owned(),
             format!("--server-address={address}"),
         ]);
