@@ -53,7 +53,7 @@ fn has_restarted(operation: &Operation, check: &MemberCheck) -> bool {
     let own = member_containers(spec, &check.profile.compiled);
     let all = status.container_statuses.iter().flatten();
     let containers = all.filter(|it| own.iter().any(|own| own.name == it.name));
-    let states = containers.flat_map(|it| [&it.state, &it.last_state]).flatten();
-    let mut exits = states.filter_map(|state| state.terminated.as_ref()?.finished_at.as_ref());
+    let runs = containers.flat_map(|it| [&it.state, &it.last_state]).flatten();
+    let mut exits = runs.filter_map(|state| state.terminated.as_ref()?.finished_at.as_ref());
     exits.any(|at| at.0 >= whole_seconds(operation.started))
 }

@@ -60,7 +60,12 @@ impl MemberCheck {
     /// Returns the examined member's liveness probe, if it fails during a leave. The pod template counts too, because a
     /// service mesh rewrites a pod's probes.
     pub(super) fn unsafe_probe(&self) -> Option<UnsafeProbe> {
-        let pod = self.live.pod_object(self.about).and_then(|pod| pod.spec.as_ref());
+        // The first pod stands in for one that has just left, or is about to join.
+        let pod = self
+            .live
+            .pod_object(self.about)
+            .or_else(|| self.live.pod_object(self.live.target.first_ordinal));
+        let pod = pod.and_then(|pod| pod.spec.as_ref());
         let mut specs = pod.into_iter().chain(self.live.pod_template.as_deref());
         specs.find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
     }
