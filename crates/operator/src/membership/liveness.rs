@@ -36,10 +36,11 @@ impl UnsafeProbe {
         let period = i64::from(probe.period_seconds.unwrap_or(10).max(1));
         // The first failure can come at once.
         let restarts_after = period * (i64::from(probe.failure_threshold.unwrap_or(3)) - 1);
-        if restarts_after - MARGIN >= total_seconds / 2 {
+        let needed = total_seconds / 2 + MARGIN;
+        if restarts_after >= needed {
             return None;
         }
-        let threshold = total_seconds.max(2 * MARGIN + 4 * period) / period;
+        let threshold = total_seconds.max(needed + 2 * period) / period;
         let other_path = match &failing.safe_path {
             Some(path) => format!(", or probe {path} if your version serves it"),
             None => String::new(),
@@ -155,12 +156,18 @@ mod tests {
     }
 
     #[rstest]
-    fn m24_advised_threshold_ends_the_warning(#[values(1, 7, 10, 900)] period: u32) {
+    fn m24_advised_threshold_ends_the_warning(
+        #[values(1, 7, 10, 900)] period: u32,
+        #[values(30, 65, 100, 3600)] total: i64,
+    ) {
+        let profile = built_in("vernemq").unwrap();
+        let failing = profile.move_clients().unwrap().failing_probes.as_ref().unwrap();
         let with = |threshold: u32| {
             let probe = json!({"tcpSocket": {"port": 1883}, "periodSeconds": period, "failureThreshold": threshold});
-            find(&json!([{"name": "vernemq", "livenessProbe": probe}]))
+            let container = serde_json::from_value(json!({"name": "vernemq", "livenessProbe": probe})).unwrap();
+            UnsafeProbe::of(&container, failing, total)
         };
-        let warning = with(3).unwrap().warning;
+        let warning = with(1).unwrap().warning;
         let advised = warning.rsplit([' ', ',']).find_map(|word| word.parse().ok());
         assert!(with(advised.unwrap()).is_none());
     }
