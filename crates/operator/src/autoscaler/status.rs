@@ -234,12 +234,15 @@ impl StoredStatus {
             .reported
             .take()
             .unwrap_or_else(|| ConditionStates::new(&self.accepted().conditions));
-        *self = Self {
-            reported: (reported != ConditionStates::new(&status.conditions)).then_some(reported),
-            withheld_since: self.withheld_since,
-            outdated_crd: self.outdated_crd.take(),
-            ..Self::new(&self.whole(status), resource_version, false)
-        };
+        self.reported = (reported != ConditionStates::new(&status.conditions)).then_some(reported);
+        self.accepted = PackedStatus::new(status);
+        self.resource_version = resource_version;
+        self.is_gone = false;
+        self.unaccepted = None;
+        self.unconfirmed = Vec::new();
+        self.owed = false;
+        self.refusals = 0;
+        self.not_before = BootTime::default();
     }
 
     /// Keeps `status` as the pending write. The next status is built from it.
