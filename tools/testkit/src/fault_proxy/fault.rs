@@ -52,8 +52,6 @@ pub enum Fault {
         /// The size of the response.
         megabytes: usize,
     },
-    /// Cuts the real response off after this many bytes, short of its `Content-Length`.
-    Truncated(usize),
     /// Adds these `warnings` to the real response.
     Warnings(Vec<String>),
     /// Adds these `infos` to the real response.
@@ -137,7 +135,6 @@ impl Fault {
             Self::Redirect(location) => redirect(&location),
             Self::Answer(value) => respond(StatusCode::OK, JSON, value.to_string()),
             Self::Huge { megabytes } => huge(megabytes, streamed),
-            Self::Truncated(length) => truncate(request, upstream, length).await,
             Self::Warnings(warnings) => annotate(request, upstream, "warnings", warnings).await,
             Self::Infos(infos) => annotate(request, upstream, "infos", infos).await,
         }
@@ -183,28 +180,6 @@ async fn annotate(request: Request<Full<Bytes>>, upstream: SocketAddr, list: &st
         existing.extend(notes.into_iter().map(Value::String));
     }
     respond(response.status(), JSON, Value::Object(envelope).to_string())
-}
-
-async fn truncate(request: Request<Full<Bytes>>, upstream: SocketAddr, length: usize) -> Reply {
-    match send_and_buffer(request, upstream).await {
-        Ok(response) => {
-            let (mut head, body) = response.into_parts();
-            head.headers.insert("content-length", body.len().into());
-            let kept = body.slice(..length.min(body.len()));
-            let first = stream::once(async { Ok(Frame::data(kept)) });
-            // The error closes the connection short of `Content-Length`. Yield first, so that the kept bytes are
-            // flushed.
-            let end = stream::once(async {
-                tokio::task::yield_now().await;
-                Err(BoxError::from("cut off on purpose"))
-            });
-            Reply::Send(Response::from_parts(
-                head,
-                StreamBody::new(first.chain(end)).boxed_unsync(),
-            ))
-        }
-        Err(error) => bad_gateway(&error),
-    }
 }
 
 fn redirect(location: &str) -> Reply {

@@ -118,17 +118,6 @@ async fn huge_response_has_the_requested_size_and_is_valid_json() {
 }
 
 #[tokio::test]
-async fn truncated_response_ends_after_the_given_length() {
-    let upstream = upstream();
-    let proxy = FaultProxy::start(upstream.address());
-    proxy.inject(Fault::Truncated(20));
-    let request = client(None).get(format!("{}/api/v1/query?query=up", proxy.url()));
-    let mut cut = request.send().await.unwrap();
-    assert_eq!(cut.chunk().await.unwrap().unwrap().len(), 20);
-    assert!(cut.chunk().await.is_err());
-}
-
-#[tokio::test]
 async fn huge_response_stops_when_the_client_disconnects() {
     let upstream = upstream();
     let proxy = FaultProxy::start(upstream.address());
