@@ -20,7 +20,8 @@ use autoscaler_promql::archive::Archive;
 use clap::ValueEnum;
 use jiff::SignedDuration;
 
-use self::finding::{Finding, Mistake, Rule, Severity};
+pub(crate) use self::finding::Rule;
+use self::finding::{Finding, Mistake, Severity};
 use self::patches::Bases;
 use self::query::Facts;
 use self::spec::Schemas;
@@ -158,8 +159,7 @@ impl<'a> Linter<'a> {
         }
         let count = all.len();
         all.retain(|(autoscaler, Finding { rule, .. })| {
-            !self.ignored.contains(rule)
-                && !silenced_by(&autoscaler.object).any(|word| Rule::from_str(word, true) == Ok(*rule))
+            !self.ignored.contains(rule) && !is_silenced(&autoscaler.object, *rule)
         });
         self.silenced = count - all.len();
         let mut findings: Vec<_> = all.into_iter().map(|(_, finding)| finding).collect();
@@ -294,8 +294,13 @@ impl<'a> Linter<'a> {
     }
 }
 
+/// Returns whether an autoscaler's annotation silences the rule.
+pub(crate) fn is_silenced(object: &serde_json::Value, rule: Rule) -> bool {
+    silenced_by(object).any(|word| Rule::from_str(word, true) == Ok(rule))
+}
+
 /// Returns the words in an autoscaler's annotation for silencing rules.
-pub(crate) fn silenced_by(object: &serde_json::Value) -> impl Iterator<Item = &str> {
+fn silenced_by(object: &serde_json::Value) -> impl Iterator<Item = &str> {
     let list = object["metadata"]["annotations"][IGNORE].as_str().unwrap_or_default();
     list.split(|character: char| !character.is_alphanumeric())
         .filter(|word| !word.is_empty())

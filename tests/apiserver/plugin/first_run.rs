@@ -210,6 +210,25 @@ async fn r45_replay_of_a_mistaken_query_suggests_only_the_query_that_is_healthy(
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r45_replay_accepts_a_query_only_if_its_own_rule_is_silenced() {
+    let prometheus = fixed_size("shop", 4).await;
+    let queries = [
+        ("sum(http_requests_total)", "CounterWithoutRate"),
+        ("avg(rate(http_requests_total[2m]))", "UnreachableTarget"),
+    ];
+    for (query, rule) in queries {
+        for (_, silenced) in queries {
+            let mut manifest = on_requests(query, RIGHT_TARGET);
+            manifest["metadata"]["annotations"] = json!({"metricautoscaler.dev/lint-ignore": silenced});
+            let outcome = replayed(&prometheus, &manifest, &["--since=1h"]).await.unwrap();
+            let is_reported = outcome["diagnosis"]["problem"] == "SuspiciousQuery";
+            assert_eq!(is_reported, silenced != rule, "{query} with {silenced}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn r45_replay_takes_a_total_that_often_falls_for_a_gauge() {
     let sessions = |age: Duration| 700.0 - 500.0 * (TAU * age.div_duration_f64(PERIOD)).cos();
     let options = PrometheusOptions::default().with_history("sessions_total", PERIOD, SCRAPE, sessions);

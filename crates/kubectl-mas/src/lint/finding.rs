@@ -20,7 +20,7 @@ const SUBSTITUTE_FIRST: &str = "substitute the variable first, as with flux envs
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
 #[value(rename_all = "PascalCase")]
-pub(super) enum Rule {
+pub(crate) enum Rule {
     Invalid,
     ShortRange,
     CounterWithoutRate,

@@ -5,7 +5,7 @@ use autoscaler_promql::mistakes::{QueryMistake, Remedy, advised_range};
 use jiff::Timestamp;
 
 use crate::autoscaler::Autoscaler;
-use crate::lint::silenced_by;
+use crate::lint::{Rule, is_silenced};
 use crate::metric::Metric;
 use crate::prometheus::scrape_interval;
 use crate::replay::fetch::choose::Choice;
@@ -19,20 +19,13 @@ pub(in crate::replay) async fn find(
 ) -> Option<(String, QueryMistake)> {
     // A changed autoscaler may be the correction of the present one.
     let (autoscaler, loads) = (choice.base(), loads.last()?);
-    let mut silenced = silenced_by(&autoscaler.original);
-    if silenced.any(|rule| {
-        ["CounterWithoutRate", "UnreachableTarget"]
-            .iter()
-            .any(|it| it.eq_ignore_ascii_case(rule))
-    }) {
-        return None;
-    }
+    let checks_target = !is_silenced(&autoscaler.original, Rule::UnreachableTarget);
     for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
         let Some(used) = metric.query_use() else { continue };
         if autoscaler.has_own_query(metric)
             && let Some(found) = raw_counter(archive, autoscaler, metric, loads)
                 .await
-                .or_else(|| used.wrong_target())
+                .or_else(|| used.wrong_target().filter(|_| checks_target))
             && (found.is_likely || found.remedy == Remedy::AverageValue)
         {
             return Some((metric.name().to_owned(), found));
@@ -47,7 +40,8 @@ async fn raw_counter(
     metric: &Metric,
     loads: &Loads,
 ) -> Option<QueryMistake> {
-    if loads.get(metric.name()).is_some_and(falls_often) {
+    if is_silenced(&autoscaler.original, Rule::CounterWithoutRate) || loads.get(metric.name()).is_some_and(falls_often)
+    {
         return None;
     }
     let used = metric.query_use()?;
