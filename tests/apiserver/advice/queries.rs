@@ -13,7 +13,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::between;
-use crate::plugin::mas;
+use crate::plugin::{as_admin, mas};
 use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
@@ -63,6 +63,7 @@ async fn r45_query_from_the_warning_gives_the_needed_replicas(#[case] query: &st
     let summary = env.wait_summary("web", "Ready", "True", "ValidMetricFound").await;
     assert!(summary.starts_with(&message), "{summary}");
     assert_contains(&mas(&["lint", "-f", "-"], manifest.as_bytes()).await.1, corrected);
+    assert_contains(&as_admin(&env, "list --problems").await.1, "SuspiciousQuery");
 
     // An edit repeats the warning, but a restart does not.
     let operator = env.restart_with_status(operator, "web", |_| {}).await;
@@ -86,13 +87,20 @@ async fn r4_scale_down_on_a_constant_gets_one_warning_only_if_the_query_never_ha
         ("misspelt", "reqests", None, 1),
         ("intended", "reqests", Some("Zero"), 0),
         ("idle", "ended", None, 0),
+        ("outvoted", "reqests", None, 0),
     ] {
         let mut fields = on_query(&format!("sum({selector}) or vector(0)"));
         fields["metrics"][0]["prometheus"]["lookBackSeconds"] = json!(1);
         fields["metrics"][0]["whenMissing"] = json!(when_missing);
+        let mut replicas = 4;
+        if name == "outvoted" {
+            let other = json!({"name": "other", "prometheus": {"query": "count(up{job='web'})"}, "target": {"averageValue": 1}});
+            fields["metrics"].as_array_mut().unwrap().push(other);
+            replicas = 5;
+        }
         let one_by_one = json!([{"type": "Pods", "value": 1, "periodSeconds": 1}]);
         fields["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 0, "policies": one_by_one}});
-        env.workload("Deployment", name, 4).await;
+        env.workload("Deployment", name, replicas).await;
         env.create(&env.beta("Deployment", name, fields)).await;
         wait_events(&env, name, "SuccessfulRescale", 3).await;
         assert_eq!(env.events(name, "MetricNeverSeen").await.len(), warnings, "{name}");
