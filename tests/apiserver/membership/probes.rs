@@ -129,3 +129,30 @@ async fn m24_leaver_is_unready_until_an_abort(#[case] seconds: u64) {
     warnings.retain(|it| it != reason::OPERATION_ABORTING && it != reason::OPERATION_ABORTED);
     assert_eq!(warnings, [""; 0]);
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m24_series_that_ends_with_the_unready_leaver_raises_no_warning() {
+    let (case, operator) = start(example()).await;
+    let (cluster, env) = (&case.cluster, &case.cluster.env);
+    let sessions = format!("sum(sessions{{namespace='{}'}})", env.namespace);
+    env.exporter.set("sessions", 1.0);
+    env.prometheus.wait_for(&sessions, |seen| seen > 0.0).await;
+    let metrics = [("load", env.load()), ("sessions", sessions)]
+        .map(|(name, query)| json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": 100}}));
+    env.edit("broker", json!({"spec": {"metrics": metrics}})).await;
+    case.recommend(1).await;
+    eventually_slowly("the broker is unready", TIMEOUT, || async { !cluster.leaver().await.0 }).await;
+    operator.wait_evaluations(3).await;
+
+    env.exporter.remove("sessions");
+    env.wait_condition("broker", "ScalingLimited", "True", reason::AWAITING_SAMPLES)
+        .await;
+    operator.wait_evaluations(3).await;
+    assert_mentions(&env.status("broker").await.summary.unwrap(), &["step move"]);
+    assert_eq!(cluster.warnings().await, [""; 0]);
+
+    // Returning load still aborts the leave.
+    case.recommend(2).await;
+    cluster.wait_result("fully undone").await;
+}

@@ -3,8 +3,8 @@
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_SUMMARY, NOT_SCALING};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_core::Reading;
 use autoscaler_core::membership::Operation;
-use autoscaler_core::{Decision, Reading};
 
 use super::conditions::LIMITED_BY_METRIC;
 use crate::autoscaler::membership::MembershipState;
@@ -28,7 +28,7 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
             };
             condition.message = format!("{fact}, but joins or leaves are blocked; see the MembershipHealthy condition");
         }
-    } else if leave_explains_missing_data(membership, decision)
+    } else if leave_explains_missing_data(membership, decided)
         && let Some(limited) = status
             .conditions
             .iter_mut()
@@ -53,12 +53,16 @@ fn obstacle(membership: &MembershipState) -> Option<&str> {
     REASONS.contains(why).then_some(cause)
 }
 
-/// Returns whether a leave can explain incomplete metrics. After the commit, a member may stop while its pod is still
-/// Ready. If the data is still incomplete when the leave ends, the warning follows then.
-fn leave_explains_missing_data(membership: &MembershipState, decision: &Decision) -> bool {
-    let is_committed = membership.leaving().is_some() && !membership.operation().is_some_and(Operation::can_abort);
-    is_committed
-        && !decision
+/// Returns whether a leave can explain incomplete metrics. The leaving pod may turn unready during the drain, and may
+/// stop after the commit while it is still Ready. If the data is incomplete when the leave ends, the warning follows.
+fn leave_explains_missing_data(membership: &MembershipState, decided: &Decided) -> bool {
+    let Some(remaining) = membership.replicas_after_leave() else {
+        return false;
+    };
+    let is_committed = !membership.operation().is_some_and(Operation::can_abort);
+    (is_committed || decided.seen.observation.ready == Some(remaining))
+        && !decided
+            .decision
             .metrics()
             .any(|step| matches!(step.reading, Reading::Failed(_)))
 }
