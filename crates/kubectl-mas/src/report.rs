@@ -231,6 +231,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
     if let Some(summary) = status.not_ready_since.as_ref().and(status.summary.as_ref()) {
         add(CONDITIONS.len(), "ReplicasNotReady", summary);
     }
+    problems.sort_by_key(|problem| problem.rank);
     problems
 }
 
