@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_SUMMARY;
-use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus as Status};
+use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ pub(crate) async fn store(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &Status,
+    next: &MetricAutoscalerStatus,
 ) -> StatusWrite {
     if !stored.may_store(context.clock.boot()) {
         return StatusWrite::NotAccepted;
@@ -45,7 +45,7 @@ pub(crate) async fn store_unless_edited(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &Status,
+    next: &MetricAutoscalerStatus,
 ) -> StatusWrite {
     if !stored.may_store(context.clock.boot()) {
         return StatusWrite::NotAccepted;
@@ -66,7 +66,7 @@ pub(crate) async fn send(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &Status,
+    next: &MetricAutoscalerStatus,
 ) -> StatusWrite {
     let mut result = apply(context, snapshot, stored, next).await;
     if result.as_ref().is_err_and(|error| error.code() == Some(409)) {
@@ -84,7 +84,7 @@ async fn record_result(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &Status,
+    next: &MetricAutoscalerStatus,
     result: Result<String, CallError>,
 ) -> StatusWrite {
     let category = result.as_ref().err().map(CallError::category);
@@ -137,7 +137,7 @@ async fn apply(
     context: &Context,
     snapshot: &Snapshot,
     stored: &StoredStatus,
-    next: &Status,
+    next: &MetricAutoscalerStatus,
 ) -> Result<String, CallError> {
     let mut whole = stored.whole(next);
     whole.operator_lease = Some(context.settings.lease.clone());

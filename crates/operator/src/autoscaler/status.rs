@@ -156,7 +156,8 @@ impl StoredStatus {
         }
     }
 
-    /// Returns `base` with the fields that every write adds.
+    /// Returns `base` with the fields that every write adds. They are kept apart, because they change while a status
+    /// is pending, and a write to an outdated CRD leaves them out.
     pub(crate) fn whole(&self, base: &MetricAutoscalerStatus) -> v1beta1::Status {
         let mut whole = v1beta1::Status::from(base.clone());
         whole.effective_mode = self.mode;
