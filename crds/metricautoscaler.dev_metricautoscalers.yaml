@@ -2467,7 +2467,7 @@ spec:
                 - rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
                   message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
               dataChecks:
-                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the probes. Default Enabled."
+                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the queries of the data checks. Default Enabled."
                 type: string
                 enum:
                 - Enabled

@@ -6,12 +6,13 @@
 //! # The probes
 //!
 //! The operator first sends the user's query. If its result recommends a change in either direction, [`before_change`]
-//! follows. **So before a scale-down on healthy data, each selector gets two probes: `current`, then `range`.** If its series name no
-//! pod of the target, `past_pods` follows. They repeat at each evaluation while a window or a cooldown delays the change.
-//! `dataChecks: Disabled` sends none.
+//! follows. **So before a scale-down on healthy data, each selector gets two probes: `current`, then `range`.** If its
+//! series name no pod of the target, `past_pods` follows. They repeat at each evaluation while a window or a cooldown
+//! delays the change. `dataChecks: Disabled` sends none.
 //!
-//! To *hold* is to block a scale-down; a scale-up stays possible. A probe of the last six hours (6 h) is two requests, of
-//! which the expensive one is reused for five minutes. The names are those of [`Store`], except for the last three.
+//! To *hold* is to block a scale-down; a scale-up stays possible. Most probes of the last six hours (6 h) are two
+//! requests, and the expensive one is reused for five minutes. The names are those of [`Store`], except for the last
+//! three.
 //!
 //! | probe | sent | asks | effect |
 //! |---|---|---|---|
@@ -30,8 +31,9 @@
 //! | `wake_check.rs` | before a scale to zero | where the series come from (6 h) | keeps a replica if nothing could wake the target |
 //! | `timing.rs` | now and then, between evaluations | the times of recent samples | evaluations follow the scrape; late samples get probed |
 //!
-//! `probe/snapshots` has their PromQL for the README's query. `client` has the entry points, `probe` writes the PromQL,
-//! and `probing` sends it. `selected`, `loss`, `ranges`, `absence` and `correction` judge the facts.
+//! `probe/snapshots` has the PromQL of those that the README's autoscaler can send. It has no long range, no default
+//! result and no scale to zero. `client` has the entry points, `probe` writes the PromQL, and `probing` sends it.
+//! `selected`, `loss`, `ranges`, `absence` and `correction` judge the facts.
 
 mod absence;
 mod client;

@@ -124,7 +124,7 @@ pub struct Spec {
     pub queue: Option<Queue>,
     /// Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the
     /// queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values.
-    /// Set Disabled if the source rejects the probes. Default Enabled.
+    /// Set Disabled if the source rejects the queries of the data checks. Default Enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_checks: Option<DataChecks>,
     /// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set

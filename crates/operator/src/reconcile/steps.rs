@@ -91,7 +91,8 @@ pub(super) async fn read(
     Some(seen)
 }
 
-/// Runs the data checks that a decision needs, and decides again on their results. A steady target needs none.
+/// Runs the data checks that a decision needs, and decides again on their results.
+/// A steady target needs them only for a new empty or default result, or while its samples are late.
 pub(super) async fn check_data(
     context: &Context,
     autoscaler: &mut Autoscaler,
