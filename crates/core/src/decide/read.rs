@@ -138,8 +138,8 @@ impl Pipeline<'_> {
         if let Some(until) = lags_until {
             self.lagging.insert(metric.name.clone(), until);
         }
-        self.note_gap(metric, &reading);
         let (load, part) = self.load_of(metric, &reading);
+        self.note_gap(metric, &reading);
         if self.is_infinite(metric) && !self.history.sleep.is_asleep() {
             self.trail.findings.push(Finding::new(&metric.name, Cause::Infinite));
         }
@@ -235,7 +235,7 @@ impl Pipeline<'_> {
         let is_absent =
             matches!(reading, Reading::Missing { .. }) && !self.details.findings.iter().any(may_lack_samples);
         if is_absent && metric.when_missing == WhenMissing::Ignore {
-            self.history.not_fresh_since.remove(&metric.name);
+            self.note_ignored(&metric.name);
             return (None, Part::Ignored);
         }
         let load = metric.load(reading);
@@ -250,6 +250,21 @@ impl Pipeline<'_> {
             .entry(metric.name.clone())
             .or_insert(self.now);
         (reading.value(), Part::BlocksShrink { since })
+    }
+
+    /// Records when an ignored metric lost its series, for the scale-up window (R13). The record ends when the loss is
+    /// no longer brief, because the series may never return, and a later failed query must still count as brief.
+    fn note_ignored(&mut self, name: &str) {
+        let was_absent = matches!(self.history.gaps.get(name), Some(Gap::Since(_) | Gap::Suspected(_)));
+        let may_be_new = !was_absent || self.history.uncertain_since == Some(self.now);
+        let since = match self.history.not_fresh_since.remove(name) {
+            Some(since) if self.is_brief(since) => since,
+            _ if may_be_new => self.now,
+            _ => return,
+        };
+        if !self.policy.scale_up.window.is_zero() {
+            self.history.not_fresh_since.insert(name.to_owned(), since);
+        }
     }
 
     pub(super) fn is_infinite(&self, metric: &MetricPolicy) -> bool {

@@ -6,8 +6,8 @@ use jiff::{SignedDuration, Timestamp};
 use super::Pipeline;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
-use crate::history::{Gap, horizon};
-use crate::{Change, ChangeCause, History, Replicas, Standing, WhenMissing};
+use crate::history::horizon;
+use crate::{Change, ChangeCause, History, Replicas, Standing};
 
 /// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
 /// a new pod's wait for its first scrape, and than the replacement of a scrape target.
@@ -158,16 +158,11 @@ impl Pipeline<'_> {
             .join_before(first_brief.unwrap_or(self.now), self.policy.scale_up.window);
     }
 
-    /// Returns the index of each metric that is not Fresh, or is ignored for lack of series, and when that began.
+    /// Returns the index of each metric that is not Fresh, and when that began.
     fn failures(&self, history: &History) -> Vec<(usize, Timestamp)> {
         let mut failures = Vec::new();
         for (index, metric) in self.policy.metrics.iter().enumerate() {
             if let Some(since) = history.not_fresh_since.get(&metric.name) {
-                failures.push((index, *since));
-            }
-            if let (WhenMissing::Ignore, Some(Gap::Since(since))) =
-                (metric.when_missing, history.gaps.get(&metric.name))
-            {
                 failures.push((index, *since));
             }
         }

@@ -201,9 +201,9 @@ impl Simulator {
             self.missed = Missed::Recovery;
         }
         history = decision.history.clone();
-        let is_blocked = decision.metrics().any(|step| step.blocks_since().is_some());
+        let has_failed = !history.not_fresh_since.is_empty();
         let continues = self.uncertain_failure == Some(self.now - SignedDuration::from_millis(INTERVAL));
-        if is_blocked && (continues || history.uncertain_since.is_some()) {
+        if has_failed && (continues || history.uncertain_since.is_some()) {
             self.uncertain_failure = Some(self.now);
         }
         self.write(&mut history, &decision, tick, crash);

@@ -300,6 +300,37 @@ fn r13_recovery_of_a_low_metric_does_not_let_the_spike_of_another_through() {
     }
 }
 
+/// Such a query's gaps follow each other so closely that a suspected gap never ends (R2).
+#[rstest]
+fn r13_flaky_ignored_metric_that_cannot_be_probed_scales_up_after_one_window(#[values(false, true)] suspected: bool) {
+    let mut policy = policy();
+    policy.scale_up.window = Seconds::new(120);
+    policy.metrics[0].when_missing = WhenMissing::Ignore;
+    policy.metrics[0].look_back = Seconds::new(300);
+    policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
+    let mut history = settled(5);
+    if suspected {
+        history.suspect_gaps(&policy, at(0));
+    }
+    for second in (0..=120).step_by(15) {
+        let mut load = fresh(if second == 0 { "500" } else { "900" });
+        if second % 60 == 30 {
+            load = Reading::Missing { source_proven: false };
+        } else if let Reading::Fresh { evidence, .. } = &mut load {
+            *evidence = Evidence::Unprobeable;
+        }
+        let mut seen = observe(5, load);
+        seen.readings.push(MetricReading::one("other", fresh("50")));
+        let decision = decide(&policy, &seen, &history, at(second));
+        assert_eq!(
+            decision.desired.get(),
+            if second < 120 { 5 } else { 9 },
+            "at {second} s"
+        );
+        history = decision.history;
+    }
+}
+
 #[test]
 fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     let mut policy = policy();
