@@ -60,6 +60,7 @@ fn leave_explains_missing_data(membership: &MembershipState, decided: &Decided) 
         return false;
     };
     let is_committed = !membership.operation().is_some_and(Operation::can_abort);
+    // If the one unready pod is another member, `MembershipHealthy` reports that.
     (is_committed || decided.seen.observation.ready == Some(remaining))
         && !decided
             .decision
