@@ -255,14 +255,19 @@ impl Pipeline<'_> {
     /// Records when an ignored metric lost its series, for the scale-up window (R13). The record ends when the loss is
     /// no longer brief, because the series may never return, and a later failed query must still count as brief.
     fn note_ignored(&mut self, name: &str) {
-        let was_absent = matches!(self.history.gaps.get(name), Some(Gap::Since(_) | Gap::Suspected(_)));
-        let may_be_new = !was_absent || self.history.uncertain_since == Some(self.now);
-        let since = match self.history.not_fresh_since.remove(name) {
-            Some(since) if self.is_brief(since) => since,
-            _ if may_be_new => self.now,
-            _ => return,
+        let known = self.history.not_fresh_since.remove(name);
+        let resumed = self.history.uncertain_since;
+        let since = match self.history.gaps.get(name) {
+            // The series may have returned and vanished again during the interruption (R16).
+            _ if resumed == Some(self.now) => self.now,
+            Some(Gap::Since(gap) | Gap::Suspected(gap)) => match known {
+                // A gap's own time may be backdated by this much. A later time is that of a failed query.
+                Some(since) if self.policy.brief_gap_cutoff(since) <= *gap || known == resumed => since,
+                _ => return,
+            },
+            _ => known.unwrap_or(self.now),
         };
-        if !self.policy.scale_up.window.is_zero() {
+        if self.is_brief(since) && !self.policy.scale_up.window.is_zero() {
             self.history.not_fresh_since.insert(name.to_owned(), since);
         }
     }

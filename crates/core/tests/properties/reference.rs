@@ -1,10 +1,8 @@
 //! A reference operator that is never interrupted. It keeps every single recommendation, and computes the largest
 //! change that a decision may make.
 
-use autoscaler_core::history::{Gap, Runs};
-use autoscaler_core::{
-    Change, Decision, Direction, History, Observation, Policy, Replicas, Seconds, WhenMissing, decide,
-};
+use autoscaler_core::history::Runs;
+use autoscaler_core::{Change, Decision, Direction, History, Observation, Policy, Replicas, Seconds, decide};
 use jiff::Timestamp;
 
 /// The state of the reference operator.
@@ -97,20 +95,12 @@ impl Reference {
             .as_slice()
             .last()
             .map_or(Replicas::ZERO, |run| run.min);
-        for (step, metric) in decision.metrics().zip(&policy.metrics) {
+        for step in decision.metrics() {
             let (Some(proposal), None) = (step.proposal, step.blocks_since()) else {
                 continue;
             };
-            let mut ended = Vec::from_iter(alone.not_fresh_since.get(&step.metric));
-            if let Some(gap @ Gap::Since(since)) = alone.gaps.get(&step.metric)
-                && metric.when_missing == WhenMissing::Ignore
-                && decision.history.gaps.get(&step.metric) != Some(gap)
-            {
-                ended.push(since);
-            }
-            for since in ended
-                .into_iter()
-                .filter(|since| now.duration_since(**since).as_mins() < 2)
+            if let Some(since) = alone.not_fresh_since.get(&step.metric)
+                && now.duration_since(*since).as_mins() < 2
             {
                 let is_single = now.duration_since(*since) < policy.interval.duration() * 2;
                 for (_, count) in self.growth.iter_mut().filter(|(at, _)| at >= since) {

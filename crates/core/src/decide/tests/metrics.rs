@@ -332,6 +332,32 @@ fn r13_flaky_ignored_metric_that_cannot_be_probed_scales_up_after_one_window(#[v
 }
 
 #[test]
+fn r13_failed_queries_of_a_long_absent_ignored_metric_change_neither_window() {
+    let mut policy = policy();
+    policy.scale_up.window = Seconds::new(60);
+    policy.scale_down.window = Seconds::new(300);
+    policy.metrics[0].when_missing = WhenMissing::Ignore;
+    policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
+    let mut history = settled(5);
+    let mut evaluate = |second, load| {
+        let mut seen = observe(5, load);
+        seen.readings.push(MetricReading::one("other", fresh("20")));
+        let decision = decide(&policy, &seen, &history, at(second));
+        history = decision.history;
+        decision.desired.get()
+    };
+    for second in (0..=690).step_by(15) {
+        if (300..=600).contains(&second) && second % 60 == 0 {
+            assert_eq!(evaluate(second, failed()), 5);
+        } else {
+            let desired = evaluate(second, Reading::Missing { source_proven: false });
+            assert!(second < 300 || desired == 2, "{desired} at {second} s");
+        }
+    }
+    assert_eq!(evaluate(705, fresh("900")), 5);
+}
+
+#[test]
 fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     let mut policy = policy();
     policy.scale_up.window = Seconds::new(60);
