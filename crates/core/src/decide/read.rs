@@ -138,6 +138,7 @@ impl Pipeline<'_> {
         if let Some(until) = lags_until {
             self.lagging.insert(metric.name.clone(), until);
         }
+        // This comes first, because it needs the gap as the previous evaluation left it.
         let (load, part) = self.load_of(metric, &reading);
         self.note_gap(metric, &reading);
         if self.is_infinite(metric) && !self.history.sleep.is_asleep() {
