@@ -21,7 +21,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::SPEED;
 use super::jobs::{Job, JobLog, Trace};
-use super::system::System;
+use super::system::{System, install_programs};
 use crate::test_env::{Operator, TestEnv};
 
 pub(super) const TIMEOUT: Duration = Duration::from_mins(8);
@@ -70,6 +70,7 @@ impl Pool {
     }
 
     async fn with_prometheus(system: System, replicas: u32, options: PrometheusOptions, label: Option<&str>) -> Self {
+        install_programs();
         let options = options.with_scrape_interval(Duration::from_secs(INTERVAL));
         let env = TestEnv::with_prometheus("queue", options).await;
         env.give_rights_to_pods().await;

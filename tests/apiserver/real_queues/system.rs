@@ -11,6 +11,11 @@ use crate::plugin::{autoscalers, mas};
 
 static PROGRAMS: LazyLock<QueuePrograms> = LazyLock::new(|| QueuePrograms::locate().unwrap());
 
+/// Installs the programs if they are missing. This blocks the test's runtime, so no request may be in flight.
+pub(super) fn install_programs() {
+    LazyLock::force(&PROGRAMS);
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum System {
     Celery,
