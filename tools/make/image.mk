@@ -92,8 +92,8 @@ test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in bas
 	qemu-$(MACHINE_$(architecture)) $$($(BUILDAH) mount $$container)/metric-autoscaler --version; \
 	$(BUILDAH) rm $$container >/dev/null;)
 
-# The release that an upgrade starts from: 0.5.0.
-PREVIOUS := c6f8fbeb147e82fd99ace7f68e9a23ad2c9e77b4
+# The release that an upgrade starts from: 0.6.0.
+PREVIOUS := aacf9f15d34de1dd24358ed8e0d6709094435bd1
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 # A shallow clone lacks the commit.
 FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
