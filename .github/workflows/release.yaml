@@ -25,7 +25,7 @@ jobs:
   release:
     needs: plugin-for-macos
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     permissions: {contents: write, packages: write, id-token: write, attestations: write}
     steps:
     - uses: actions/checkout@v5
