@@ -1,4 +1,4 @@
-//! Runs the plugin on the inputs in `../shared/cases/plugin`.
+//! Runs the plugin on the inputs in `cases/`.
 
 use serde_json::Value;
 
@@ -7,14 +7,13 @@ use crate::shared::repository;
 
 fn path(name: &str) -> String {
     repository()
-        .join(format!("../shared/cases/plugin/{name}.yaml"))
+        .join(format!("tests/apiserver/plugin/cases/{name}.yaml"))
         .display()
         .to_string()
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_only_if_it_is_sure() {
+async fn lint_has_a_finding_for_each_mistaken_object_and_fails_only_if_it_is_sure() {
     for (name, expected_code, objects, rule) in [
         ("invalid-autoscalers", 1, 11, "Invalid"),
         ("invalid-hpas", 1, 4, "Invalid"),
@@ -33,20 +32,19 @@ async fn shared_inputs_lint_has_a_finding_for_each_mistaken_object_and_fails_onl
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_lint_passes_patches_and_variables_and_fails_broken_triggers() {
+async fn lint_passes_patches_and_variables_and_fails_broken_triggers() {
     for (name, expected_code, expected) in [
-        ("01-two-patches-are-two-writers", 0, ""),
-        ("02-deployment-patch-hides-requests", 0, ""),
+        ("two-patches", 0, ""),
+        ("deployment-patch", 0, ""),
         (
-            "05-broken-triggers-pass-lint",
+            "broken-triggers",
             1,
             "error Invalid, error Invalid, warning Invalid, error Invalid",
         ),
-        ("06-query-without-aggregation", 0, "warning SeveralSeries"),
-        ("08-flux-variable", 0, "warning Invalid"),
+        ("query-without-aggregation", 0, "warning SeveralSeries"),
+        ("flux-variable", 0, "warning Invalid"),
     ] {
-        let (code, output, errors) = mas(&["lint", "-o", "json", "-f", &path(&format!("../lint/{name}"))], &[]).await;
+        let (code, output, errors) = mas(&["lint", "-o", "json", "-f", &path(name)], &[]).await;
         let findings: Vec<Value> = serde_json::from_str(&output).unwrap_or_else(|_| panic!("{errors}"));
         let found: Vec<_> = findings
             .iter()
@@ -58,13 +56,12 @@ async fn shared_inputs_lint_passes_patches_and_variables_and_fails_broken_trigge
             "{name}: {output}"
         );
     }
-    let (code, _, errors) = mas(&["convert", "-f", &path("../lint/03-nine-triggers")], &[]).await;
+    let (code, _, errors) = mas(&["convert", "-f", &path("nine-triggers")], &[]).await;
     assert!(code == 1 && errors.contains("at most 8"), "{errors}");
 }
 
 #[tokio::test]
-#[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_convert_keeps_the_meaning_or_says_what_changed() {
+async fn convert_keeps_the_meaning_or_says_what_changed() {
     for (name, has, lacks) in [
         (
             "another-prometheus",
