@@ -8,34 +8,16 @@ use anyhow::{Context, Result};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::metrics_api::Keda;
 
-use crate::contender::Contender::Plain;
 use crate::figures::{Figures, Time};
 use crate::run::Run;
 use crate::usage;
 
 const PAGE: &str = include_str!("page.md");
 
-/// The name of a cost that is measured for every contender, and its value in a run. Lower is better.
-type Cost = (&'static str, fn(&Figures) -> Option<f64>);
-
-const COSTS: [Cost; 8] = [
-    ("load step, p50", |run| Some(run.step.median.seconds)),
-    ("load step, p99", |run| Some(run.step.p99.seconds)),
-    ("cold start, until all have a status", |run| {
-        Some(run.cold_start.seconds)
-    }),
-    ("requests per minute, steady load", |run| Some(run.rest.requests)),
-    ("requests per minute, moving load", |run| run.moving_requests),
-    ("queries per minute", |run| Some(run.rest.queries)),
-    ("CPU, steady load", |run| Some(run.rest.cpu_seconds)),
-    ("peak memory", |run| Some(run.peak_mebibytes)),
-];
-
 pub(crate) fn write(results: &Path, docs: &Path) -> Result<()> {
     let runs = Run::ALL.into_iter().map(|run| Figures::load(results, run));
     let runs: Vec<Figures> = runs.collect::<Result<_>>()?;
     let parts = [
-        ("{ratios}", ratios(&runs)),
         ("{steps}", steps(&runs)),
         ("{times}", times(&runs)),
         ("{costs}", costs(&runs)),
@@ -47,32 +29,6 @@ pub(crate) fn write(results: &Path, docs: &Path) -> Result<()> {
         .iter()
         .fold(PAGE.to_owned(), |page, (place, text)| page.replace(place, text));
     Ok(fs::write(docs.join("benchmarks.md"), page)?)
-}
-
-fn find(runs: &[Figures], run: Run) -> Option<&Figures> {
-    runs.iter().find(|figures| figures.run == run)
-}
-
-/// Renders a column for each run of another contender. Each cell is its cost divided by this operator's.
-fn ratios(runs: &[Figures]) -> String {
-    let others = || runs.iter().filter(|other| !other.run.contender.is_this_operator());
-    let row = |(name, cost): &Cost| {
-        let ratio = |other: &Figures| {
-            let ours = Run {
-                contender: Plain,
-                ..other.run
-            };
-            Some(cost(other)? / cost(find(runs, ours)?)?)
-        };
-        [(*name).to_owned()]
-            .into_iter()
-            .chain(others().map(ratio).map(maybe))
-            .collect()
-    };
-    let head: Vec<String> = others()
-        .map(|other| format!("{} (N = {})", other.run, other.run.size))
-        .collect();
-    table(&format!(" | {}", head.join(" | ")), COSTS.iter().map(row))
 }
 
 fn steps(runs: &[Figures]) -> String {
