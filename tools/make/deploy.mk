@@ -30,7 +30,7 @@ uninstall: context ## Delete the CRDs, and with them all autoscalers
 run: context toolchain ## Run the operator on this machine (PROMETHEUS_URL=http://localhost:9090, ARGS='flags')
 	@$(BUILD) --bin metric-autoscaler
 	@$(KUBECTL) get namespace metric-autoscaler >/dev/null 2>&1 || $(KUBECTL) apply -f config/default/namespace.yaml
-	@# kubectl merges the files of KUBECONFIG, and the operator reads only one.
+	@# The operator must use the same context as kubectl, which a flag in KUBECTL can select.
 	@LISTEN_ADDRESS=$${LISTEN_ADDRESS:-127.0.0.1:8080} exec $(PROGRAMS)/metric-autoscaler \
 		--kubeconfig <($(KUBECTL) config view --minify --flatten) $(ARGS)
 
