@@ -1060,6 +1060,13 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              readinessLoss:
+                description: >-
+                  The replicas that turned unready, and their recent recoveries, in a compact
+                  format. A scale-down counts them as fully loaded, even after a restart of the
+                  operator.
+                type: string
+                maxLength: 256
               rebalance:
                 description: "With spec.rebalance: the times of past rebalances."
                 type: object
@@ -2973,6 +2980,13 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              readinessLoss:
+                description: >-
+                  The replicas that turned unready, and their recent recoveries, in a compact
+                  format. A scale-down counts them as fully loaded, even after a restart of the
+                  operator.
+                type: string
+                maxLength: 256
               rebalance:
                 description: "With spec.rebalance: the times of past rebalances."
                 type: object

@@ -72,6 +72,8 @@ macro_rules! situations {
 /// All situations. The slowest come first, so that the suite ends sooner.
 const SITUATIONS: &[Situation] = situations![
     adapter::pasted_hpa | BEHIND_ADAPTER,
+    lost::all_pods_are_unready,
+    lost::offset_follows_a_scale_down_per_pod,
     healthy::failed_pod_stays_a_target_per_pod,
     healthy::utf8_names_per_pod,
     lost::own_pods_are_not_scraped,
@@ -82,6 +84,8 @@ const SITUATIONS: &[Situation] = situations![
     lost::foreign_target_is_down | NO_UP,
     lost::scrapes_resume | NO_UP,
     lost::unready_pods_leave_a_join,
+    lost::unready_pods_leave_a_join_with_a_value,
+    lost::rates_fade_per_pod,
     lost::store_restarts,
     lost::range_is_not_full | NO_LOW_RATE,
     lost::range_is_too_short,

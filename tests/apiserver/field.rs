@@ -75,3 +75,10 @@ async fn r25_query_with_or_vector_zero_can_scale_the_target_to_zero() {
 async fn r25_an_infinite_metric_value_keeps_the_target_awake() {
     zero::infinity_is_work(Scrape).await;
 }
+
+/// <https://github.com/prometheus-operator/prometheus-operator/issues/3965>
+#[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r2_unready_pods_that_are_still_scraped_keep_their_replicas_across_restarts_of_the_operator() {
+    lost::all_pods_are_unready(Scrape).await;
+}

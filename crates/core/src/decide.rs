@@ -75,9 +75,9 @@ pub fn decide_with(
 
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
-    let estimate = pipeline.estimate(merged.proposal);
+    let estimate = pipeline.estimate(history, &merged);
     // 2. Remember it for the stabilization windows.
-    let wanted = pipeline.remember(history, &merged, estimate.lasting).max(estimate.now);
+    let wanted = pipeline.remember(history, &merged, estimate).max(estimate.now);
     // 3. Bound it.
     let (_, max) = details.scheduled.effective_bounds(policy.bounds);
     if pipeline.base > max {

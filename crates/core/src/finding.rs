@@ -4,6 +4,8 @@
 //! A caller passes findings in [`Details`](crate::Details). The decision applies them, and reports them in its
 //! [`Trail`](crate::Trail).
 
+use std::collections::BTreeSet;
+
 use jiff::{SignedDuration, Timestamp};
 
 use crate::limit::Limit;
@@ -219,6 +221,18 @@ pub enum Cause {
     CorrectionFailed(Failure),
     /// This limit still holds the replica count when those in [`Trail::limits`](crate::Trail::limits) have ended (R24).
     LaterLimit(Box<Limit>),
+    /// Replicas that supply the query's series were unready within its lookback, and so got no load (R2).
+    UnreadyReplicas {
+        /// The most replicas that were unready at the same time.
+        count: Replicas,
+    },
+    /// Pods still have a value of a per-pod metric, but it falls because their samples are lost (R10).
+    FadingRates {
+        /// The selector.
+        selector: String,
+        /// The names of the pods.
+        pods: BTreeSet<String>,
+    },
 }
 
 /// The range of a query, and the one that suits its scrape interval.
@@ -278,6 +292,10 @@ impl Cause {
         }
     }
 
+    pub(crate) const fn is_unready_replicas(&self) -> bool {
+        matches!(self, Self::UnreadyReplicas { .. })
+    }
+
     /// Returns the closest [`PartialCause`], for a reading that this cause makes Partial. That released enum cannot
     /// express every cause, so messages use the finding instead. `replicas` is the target's replica count.
     pub fn to_partial(&self, replicas: Replicas) -> PartialCause {
@@ -317,6 +335,8 @@ impl Cause {
             | Self::TooManyRunning { .. }
             | Self::LongRange(_)
             | Self::LaterLimit(_)
+            | Self::UnreadyReplicas { .. }
+            | Self::FadingRates { .. }
             | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }

@@ -59,6 +59,8 @@ pub struct History {
     /// For each metric that lacks the load of some pods, the time when that began (R2). It is stored in a separate
     /// status field.
     pub estimated_since: BTreeMap<String, Timestamp>,
+    /// The time since which no evaluation has had complete data, if one of them had an estimate (R14). It is not stored.
+    pub(crate) incomplete_since: Option<Timestamp>,
     /// Whether the next result is probably too low, and needs a probe even if it recommends no change. A decision sets
     /// this if it has corrected for late samples, and the caller if samples are late or too few. It is not stored.
     pub has_late_samples: bool,

@@ -102,7 +102,7 @@ impl Autoscaler {
         let now = correction.apply(clock.now());
         let lost = snapshot.is_status_lost;
         let mut memory = Memory::resume(
-            status,
+            whole,
             lost,
             Resumption {
                 continuity,

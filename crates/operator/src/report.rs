@@ -53,6 +53,11 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     if std::mem::replace(&mut autoscaler.status.mode, mode) != mode {
         autoscaler.status.mark_pending();
     }
+    let readiness_loss = autoscaler.memory.readiness_loss.encode();
+    if autoscaler.status.readiness_loss != readiness_loss {
+        autoscaler.status.readiness_loss = readiness_loss;
+        autoscaler.status.mark_pending();
+    }
     let accepted = autoscaler.status.accepted();
     let unaccepted = autoscaler.status.unaccepted();
     let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());

@@ -33,7 +33,7 @@
 //!
 //! `probe/snapshots` has the PromQL of those that the README's autoscaler can send. It has no long range, no default
 //! result and no scale to zero. `client` has the entry points, `probe` writes the PromQL, and `probing` sends it.
-//! `selected`, `loss`, `ranges`, `absence` and `correction` judge the facts.
+//! `selected`, `loss`, `understated`, `ranges`, `absence` and `correction` judge the facts.
 
 mod absence;
 mod client;
@@ -46,21 +46,25 @@ mod never_seen;
 mod probe;
 mod probing;
 mod ranges;
+mod readiness_loss;
 mod selected;
 mod timing;
+mod understated;
 mod wake_check;
 
 use std::collections::BTreeMap;
 
+use autoscaler_core::per_pod::{PodSample, PodSamples};
 use autoscaler_core::{Cause, Evidence, Failure, PartialCause, Quantity, Reading};
 use futures::future::{join, try_join_all};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::plan::{Correction, Leaf, QueryPlan};
+use crate::plan::{Correction, Leaf, PlannedQuery, QueryPlan};
 use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
+pub use readiness_loss::ReadinessLoss;
 use selected::Selected;
 pub use timing::SampleTimes;
 
@@ -115,6 +119,8 @@ pub struct Checked {
     /// The findings that explain why the reading blocks scaling, limits a scale-down, or differs from the query's
     /// result.
     pub causes: Vec<Cause>,
+    /// The age of the newest samples, if a probe has found that they are late.
+    pub delay: SignedDuration,
 }
 
 impl From<QueryResult> for Checked {
@@ -123,6 +129,7 @@ impl From<QueryResult> for Checked {
             reading,
             amounts,
             causes: Vec::new(),
+            delay: SignedDuration::ZERO,
         }
     }
 }
@@ -140,6 +147,17 @@ impl Checked {
             reading: self.reading,
             amounts: self.amounts,
         }
+    }
+
+    /// Returns the samples of a `perPod` query that was sent at `now`.
+    pub fn pod_samples(&self, query: &PlannedQuery, now: Timestamp) -> PodSamples {
+        let since = now
+            .saturating_sub(query.spans() + query.offset() + self.delay)
+            .unwrap_or(now);
+        let amounts = self.amounts.iter();
+        amounts
+            .map(|(pod, &value)| (pod.clone(), PodSample { value, since }))
+            .collect()
     }
 
     /// Records `cause`, and turns a Fresh reading into a Partial one, which can only scale up. A reading that is
@@ -213,6 +231,11 @@ pub async fn before_change<S: Store>(
             return checked;
         }
     };
+    checked.delay = selectors
+        .iter()
+        .filter_map(Selected::lateness)
+        .max()
+        .unwrap_or_default();
     let is_total = ranges::is_total(plan, context);
     // These run concurrently and share one deadline. The first only holds a scale-down.
     let (too_few, mut checked) = join(
@@ -232,9 +255,15 @@ pub async fn before_change<S: Store>(
             }
         }
         Some(cause) if is_fresh => checked.hold(cause, context),
-        None if is_fresh => checked
-            .causes
-            .extend(ranges::find_long_range(plan, &selectors, context)),
+        None if is_fresh => {
+            match Box::pin(understated::find(store, &selectors, &checked, context)).await {
+                Ok(causes) => checked.causes.extend(causes),
+                Err(failure) => checked.hold(Cause::ProbeFailed(failure), context),
+            }
+            checked
+                .causes
+                .extend(ranges::find_long_range(plan, &selectors, context));
+        }
         Some(_) | None => {}
     }
     checked

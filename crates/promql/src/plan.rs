@@ -268,6 +268,12 @@ impl PlannedQuery {
         over_time.map(|leaf| leaf.look_back).max().unwrap_or_default()
     }
 
+    /// Returns the longest offset of any selector that is not a baseline.
+    pub(crate) fn offset(&self) -> SignedDuration {
+        let leaves = self.plan().into_iter().flat_map(|plan| &plan.leaves);
+        leaves.map(Leaf::short_offset).max().unwrap_or_default()
+    }
+
     /// Returns the query with `correction` applied, or `None` if it cannot be rewritten.
     pub fn corrected(&self, correction: &Correction<'_>) -> Option<String> {
         on_a_thread(PARSER_STACK_BYTES, || Ok(correction.apply(self.text()))).ok()?

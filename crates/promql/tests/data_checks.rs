@@ -447,6 +447,19 @@ async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
             "{query}"
         );
     }
+    let look_back = jiff::SignedDuration::from_mins(5);
+    for ready in [2, 1].map(Replicas::new) {
+        context
+            .readiness_loss
+            .observe(ready, Replicas::new(2), look_back, Timestamp::now());
+    }
+    source.both_are("Fresh UnreadyReplicas", &context).await;
+    let foreign = ProbeContext {
+        pod_names: Some(PodNames::for_stateful_set("worker")),
+        ..context.clone()
+    };
+    source.both_are("Fresh", &foreign).await;
+    context.can_estimate = false;
     source.both_are("Fresh", &context).await;
 }
 

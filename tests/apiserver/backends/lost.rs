@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use autoscaler_testkit::exporter::Exporter;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::pods::Share;
 use super::store::Backend;
@@ -189,8 +189,8 @@ pub(super) async fn scrapes_resume(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// Half of the pods turn unready under load, and the query leaves them out. The scale-down waits for one lookback.
-pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
+/// Half of the pods turn unready under load, and the query leaves them out. Returns when that began.
+async fn leave_a_join(backend: Backend, target: Value) -> (Workload, Instant) {
     let export = |pod: &Exporter, share: Share| {
         serve(pod, share);
         pod.set("ready", 1.0);
@@ -204,7 +204,11 @@ pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
     )
     .await;
     let query = r#"sum(rate(http_server_requests_seconds_count{namespace="shop"}[20s]) and on (pod) (ready{namespace="shop"} == 1))"#;
-    autoscale(&web, query).await;
+    let mut metric = metric(query);
+    metric["target"] = target;
+    web.wait_result(query, |load| load > Some(MOST)).await;
+    web.autoscale(1, metric).await;
+    web.wait_reading("Fresh").await;
     let began = Instant::now();
     for pod in &web.pods()[..3] {
         web.set_pod_status(&pod.name, "Running", false).await;
@@ -212,9 +216,88 @@ pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
     for pod in &web.pods()[..3] {
         pod.instance.set("ready", 0.0);
     }
+    (web, began)
+}
+
+/// The hold ends after one lookback, and each unready pod then counts as one replica.
+pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
+    let (web, _) = leave_a_join(backend, json!({"averageValue": 50})).await;
+    web.wait_reason("ScaleDownLimitedByMetric", "turned unready").await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// Without an estimate, the scale-down waits for one lookback.
+pub(super) async fn unready_pods_leave_a_join_with_a_value(backend: Backend) {
+    let (web, began) = leave_a_join(backend, json!({"value": 300})).await;
     web.scales_to(3).await;
     let held = began.elapsed();
     assert!(held >= Duration::from_secs(RANGE.into()), "held for only {held:?}");
+}
+
+/// The pods' database is away, so all are unready and count no requests. That begins while no operator runs, and the
+/// next one crashes too, more than a lookback later.
+pub(crate) async fn all_pods_are_unready(backend: Backend) {
+    let web = start(backend, Setup::serving(HIGH)).await;
+    autoscale(&web, REQUEST_RATE).await;
+    let set_ready = async |web: &Workload, is_ready| {
+        for pod in web.pods() {
+            web.set_pod_status(&pod.name, "Running", is_ready).await;
+        }
+        web.set_load(if is_ready { HIGH } else { 0.0 });
+    };
+    let web = web.restart_operator(async |web| set_ready(web, false).await).await;
+    web.wait_result(REQUEST_RATE, is_below(1.0)).await;
+    web.wait_reason("ScaleDownLimitedByMetric", "turned unready").await;
+    web.holds().await;
+    let web = web.restart_operator(async |_| {}).await;
+    web.holds().await;
+    set_ready(&web, true).await;
+    // Only the stored recovery tells this operator that the rate is still too low.
+    web.wait_result(REQUEST_RATE, |load| load > Some(30.0)).await;
+    let web = web.restart_operator(async |_| {}).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
+    web.holds().await;
+    web.set_load(LOW);
+    web.scales_to(2).await;
+}
+
+/// Returns the request rate as a `perPod` metric. `offset` follows the range.
+fn rate_per_pod(offset: &str) -> Value {
+    let query = REQUEST_RATE.replace("sum", "sum by (namespace, pod) ");
+    let mut metric = metric(&query.replace("[20s]", &format!("[20s]{offset}")));
+    metric["prometheus"]["perPod"] = json!({});
+    metric
+}
+
+/// The rates of unscraped pods fall for one range before they vanish.
+pub(super) async fn rates_fade_per_pod(backend: Backend) {
+    let web = start(backend, Setup::serving(290.0)).await;
+    web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;
+    web.autoscale(1, rate_per_pod("")).await;
+    web.wait_reading("Fresh").await;
+    let lost = &web.pods()[..3];
+    for pod in lost {
+        web.keep_pod(&pod.name).await;
+        pod.instance.fail(true);
+    }
+    web.wait_result(REQUEST_RATE, is_below(160.0)).await;
+    web.holds().await;
+    web.set_load(60.0);
+    web.scales_to(4).await;
+}
+
+/// After a scale-down, the offset delays the rise of the remaining pods' rates.
+pub(super) async fn offset_follows_a_scale_down_per_pod(backend: Backend) {
+    let web = start(backend, Setup::serving(LOW)).await;
+    web.autoscale(1, rate_per_pod(" offset 20s")).await;
+    web.scales_to(2).await;
+    for _ in 0..3 {
+        web.holds().await;
+    }
+    web.set_load(30.0);
+    web.scales_to(1).await;
 }
 
 /// Queries fail while the store is down. After the restart, its data has a gap.

@@ -110,6 +110,8 @@ pub(super) struct Workload {
     pub(super) store: Store,
     pub(super) feed: Arc<Feed>,
     operator: Operator,
+    /// The operator's flag for this backend.
+    flag: Option<String>,
     window: u32,
     interval: u32,
     pods: Arc<Mutex<Pods>>,
@@ -147,6 +149,7 @@ impl Workload {
             interval: setup.interval,
             pods: Arc::new(Mutex::new(pods)),
             observed: Arc::default(),
+            flag,
             env,
             store,
         };
@@ -154,6 +157,18 @@ impl Workload {
         workload.start_watches();
         workload.monitor_pods(&setup).await;
         workload
+    }
+
+    /// Kills the operator, and starts another one after `meanwhile`.
+    pub(super) async fn restart_operator(mut self, meanwhile: impl AsyncFnOnce(&Self)) -> Self {
+        self.operator.process.kill();
+        meanwhile(&self).await;
+        self.env.crash(self.operator).await;
+        self.operator = self
+            .env
+            .operator_with("operator", self.flag.as_deref().as_slice())
+            .await;
+        self
     }
 
     fn start_watches(&self) {

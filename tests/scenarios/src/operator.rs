@@ -8,12 +8,12 @@ use autoscaler_core::decision::Rescale;
 use autoscaler_core::forecast::Forecaster;
 use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::per_pod::{Pod, PodSample};
+use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{
     Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
     Observation, Reading, Replicas, Standing, explain,
 };
-use autoscaler_promql::{Checked, Workload};
+use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, Workload};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::probe::Probes;
@@ -27,6 +27,7 @@ use crate::world::{Status, World};
 pub(crate) struct Operator {
     form: Form,
     history: History,
+    readiness_loss: ReadinessLoss,
     cap: Option<Cap>,
     forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
@@ -79,6 +80,9 @@ impl Operator {
         Self {
             form,
             history,
+            readiness_loss: status
+                .and_then(|status| ReadinessLoss::decode(status.readiness_loss.as_ref()?, at))
+                .unwrap_or_default(),
             cap: status.and_then(|status| status.cap),
             forecasters,
             target_uid: status.map(|status| status.target_uid),
@@ -107,6 +111,7 @@ impl Operator {
         }
         if self.target_uid.is_some_and(|uid| uid != world.target.uid) {
             self.history = History::default();
+            self.readiness_loss = ReadinessLoss::default();
         }
         self.target_uid = Some(world.target.uid);
         if let Some(outcome) = self.handle_contention(world, now) {
@@ -162,6 +167,9 @@ impl Operator {
         if let Some(ready) = ready {
             let template = world.target.template.to_string();
             self.history.readiness.observe(&template, ready, replicas, at);
+            let look_back = world.object.spec.metrics.iter().map(Metric::look_back).max();
+            self.readiness_loss
+                .observe(ready, replicas, look_back.unwrap_or_default(), at);
         }
         let (metrics, pods) = (&world.object.spec.metrics, world.target.pods.at(now));
         let results: Vec<_> = metrics
@@ -176,7 +184,7 @@ impl Operator {
         let probe = |(metric, result): (&Metric, Checked)| {
             let workload = Workload::new(replicas, ready, &decision.history, metric.look_back(), at);
             self.probes(metric, world, now)
-                .before_change(result, &metric.context(workload))
+                .before_change(result, &self.context(metric, workload))
         };
         let results: Vec<_> = metrics.iter().zip(results).map(probe).collect();
         self.decide_on(&results, cap.as_ref(), world, now)
@@ -192,6 +200,13 @@ impl Operator {
         }
         let context = query.context(self.workload(query, world, now));
         Some(self.probes(query, world, now).before_change(result, &context).reading)
+    }
+
+    fn context(&self, metric: &Metric, workload: Workload) -> ProbeContext {
+        ProbeContext {
+            readiness_loss: self.readiness_loss.clone(),
+            ..metric.context(workload)
+        }
     }
 
     fn workload(&self, metric: &Metric, world: &World, now: SignedDuration) -> Workload {
@@ -215,15 +230,10 @@ impl Operator {
         };
         for (metric, result) in spec.metrics.iter().zip(results) {
             let name = &metric.policy.name;
-            let since = at.saturating_sub(metric.planned.spans()).unwrap_or(at);
-            let samples = result
-                .amounts
-                .iter()
-                .map(|(pod, &value)| (pod.clone(), PodSample { value, since }));
             readings.push(MetricReading {
                 name: name.clone(),
                 reading: result.reading.clone(),
-                pods: metric.per_pod.then(|| samples.collect()),
+                pods: metric.per_pod.then(|| result.pod_samples(&metric.planned, at)),
             });
             let findings = result.causes.iter().map(|cause| Finding::new(name, cause.clone()));
             details.findings.extend(findings);
@@ -285,13 +295,14 @@ impl Operator {
         let workload = self.workload(metric, world, now);
         let names = pods.iter().map(|pod| pod.name.clone()).collect();
         let probes = self.probes(metric, world, now);
-        probes.measure(&names, answers == Answers::WithWarning, &metric.context(workload))
+        probes.measure(&names, answers == Answers::WithWarning, &self.context(metric, workload))
     }
 
     fn write_status(&mut self, world: &mut World) {
         let status = Some(Status {
             history: self.history.encode(),
             readiness: self.history.readiness.encode(),
+            readiness_loss: self.readiness_loss.encode(),
             estimated_since: self.history.estimated_since.clone(),
             asleep_since: self.history.sleep.since,
             idle_since: self.history.sleep.idle_since,

@@ -35,7 +35,7 @@ pub const WORDS: [(&[&str], &str); 38] = [
         "the reading is Partial, or an absence is not proven, for this reason (R2, R3, R4)",
     ),
     (
-        &["unscraped-pods", "silent-pods"],
+        &["unscraped-pods", "silent-pods", "unready-replicas", "fading-rates"],
         "the result lacks the load of some of the target's pods (R2)",
     ),
     (
@@ -250,6 +250,8 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::TargetDown { .. } => Some("targets-down"),
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
         Cause::SilentPods { .. } => Some("silent-pods"),
+        Cause::UnreadyReplicas { .. } => Some("unready-replicas"),
+        Cause::FadingRates { .. } => Some("fading-rates"),
         Cause::BackendDown { .. } => Some("backend-down"),
         Cause::RangeNotFull { .. } | Cause::TooFewSamples { .. } => Some("young-series"),
         Cause::SamplesStopped { .. } => Some("samples-stopped"),

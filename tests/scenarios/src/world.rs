@@ -40,6 +40,7 @@ pub(crate) struct Object {
 pub(crate) struct Status {
     pub(crate) history: String,
     pub(crate) readiness: String,
+    pub(crate) readiness_loss: Option<String>,
     pub(crate) estimated_since: BTreeMap<String, Timestamp>,
     pub(crate) asleep_since: Option<Timestamp>,
     pub(crate) idle_since: Option<Timestamp>,

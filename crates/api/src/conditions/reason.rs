@@ -110,7 +110,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SCALE_DOWN_LIMITED_BY_METRIC,
-        "A scale-down stops early, because some pods have no data.",
+        "A scale-down stops early, because some pods have no data or turned unready.",
     ),
     (
         SUSPICIOUS_QUERY,
@@ -257,10 +257,10 @@ reasons! {
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
         "Fix the metric that the message names. The message also says when scaling down resumes. If the data is complete, set \
          dataChecks: Disabled on the metric.";
-    /// Some of the target's pods are not scraped, or have stopped pushing their series. Each counts as one fully loaded
+    /// Some of the target's pods are not scraped, have stopped pushing, or turned unready. Each counts as one fully loaded
     /// replica, so a scale-down stops earlier.
     SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
-        "Check the up series of the target's pods. If some pods have no data on purpose, set dataChecks: Disabled on the metric.";
+        "Check the readiness and the up series of the target's pods. If some pods are unready or have no data on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
     /// or down. `Ready` has this reason only with readyPolicy: IgnoreMetrics.
     NO_USABLE_METRIC = "NoUsableMetric", &[(ScalingLimited, True), (Ready, True)],

@@ -1,12 +1,14 @@
 //! Reads each metric, computes its proposal, and merges the proposals to the largest (R1 to R11).
 
+use std::borrow::Cow;
+
 use jiff::{SignedDuration, Timestamp};
 
 use super::Pipeline;
 use super::sleep::{propose_from_zero, propose_one};
 use crate::decision::{Asked, Floor, MetricStep, Part, Proposal};
 use crate::history::Gap;
-use crate::per_pod::{PodCounts, PodMetric, PodMetricError, PodProposal};
+use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal};
 use crate::reading::ReadingClass;
 use crate::{
     Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, MetricPolicy, MetricReading, Observation,
@@ -192,7 +194,7 @@ impl Pipeline<'_> {
             tolerance: (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance),
             warm_up: metric.warm_up,
             current: self.current,
-            pods,
+            pods: &self.with_fading_as_young(metric, pods),
             samples,
             removed: self.history.changes.last_removal(),
             now: self.now,
@@ -228,6 +230,20 @@ impl Pipeline<'_> {
                 EvaluatedMetric::only(Reading::Failed(failure))
             }
         }
+    }
+
+    /// Clears the start time of the pods whose rates fade. They then count like young pods, whose values are also too
+    /// low (R10).
+    fn with_fading_as_young<'p>(&self, metric: &MetricPolicy, pods: &'p [Pod]) -> Cow<'p, [Pod]> {
+        let mut pods = Cow::Borrowed(pods);
+        for finding in self.details.findings.iter().filter(|it| it.is_about(&metric.name)) {
+            if let Cause::FadingRates { pods: fading, .. } = &finding.cause {
+                for pod in pods.to_mut().iter_mut().filter(|pod| fading.contains(&pod.name)) {
+                    pod.started = None;
+                }
+            }
+        }
+        pods
     }
 
     /// Returns the load that a reading represents, and the reading's role in the decision.

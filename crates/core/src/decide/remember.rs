@@ -4,6 +4,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::Pipeline;
+use super::estimate::Estimate;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
@@ -87,18 +88,23 @@ impl Pipeline<'_> {
     /// Records the recommendation in the stabilization windows and returns it. If no metric made a proposal, the
     /// recommendation is the current count.
     ///
-    /// A brief metric failure only keeps the previous recommendation in the window for longer. Otherwise an occasional
-    /// failed query, or a pod that is replaced every few minutes, would restart the window forever.
-    pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Replicas) -> Replicas {
+    /// A brief loss of data keeps the previous recommendation in the window for longer. Its own low result would use up
+    /// the window, and the current count would restart it at each failed query or replaced pod.
+    pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Estimate) -> Replicas {
         let Merged {
             proposal,
             may_scale_down,
         } = *merged;
-        let wanted = proposal.unwrap_or(self.current).max(estimate);
+        let wanted = proposal.unwrap_or(self.current).max(estimate.lasting);
         // Record a scheduled minimum too, so that the scale-down window applies when it ends (R32).
         let held = wanted.max(self.details.scheduled.minimum_replicas(self.policy.bounds));
+        let is_brief = if may_scale_down {
+            estimate.is_brief
+        } else {
+            self.is_brief_failure()
+        };
         // If scaling down is blocked, merging has already raised the proposal to the current count (R14).
-        if held > self.current || !self.is_brief_failure() {
+        if held > self.current || !is_brief {
             self.history
                 .shrink
                 .record(held, self.now, self.policy.scale_down.window);
@@ -106,10 +112,15 @@ impl Pipeline<'_> {
             let shrink = &mut self.history.shrink;
             shrink.extend_open_to(self.now);
             // The remaining data can show that the load has risen.
-            if let Asked::Merged { proposal, .. } = self.trail.asked
-                && shrink.as_slice().last().is_none_or(|open| open.max < proposal)
-            {
-                shrink.record(proposal, self.now, self.policy.scale_down.window);
+            if let Asked::Merged { proposal, .. } = self.trail.asked {
+                let least = if may_scale_down {
+                    held
+                } else {
+                    proposal.max(estimate.lasting)
+                };
+                if shrink.as_slice().last().is_none_or(|open| open.max < least) {
+                    shrink.record(least, self.now, self.policy.scale_down.window);
+                }
             }
         }
         self.fill_in_missed_readings(stored, wanted);

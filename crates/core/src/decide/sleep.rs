@@ -19,7 +19,7 @@ const ONE: Replicas = Replicas::new(1);
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Work {
     None,
-    /// The metric failed briefly. An occasional failed query must not prevent scaling to zero.
+    /// The metric failed briefly, or pods turned unready. That delays a scale to zero, but does not restart its timer.
     BrieflyUnknown,
     /// The named metric is missing or 0, but the user's settings say that this does not prove idleness.
     MayBeAbsent(String),
@@ -136,6 +136,8 @@ impl Pipeline<'_> {
         let estimated_since = self.history.estimated_since.get(&metric.name).copied();
         let forecast = self.details.forecasts.get(&metric.name);
         let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));
+        let mut findings = self.details.findings.iter();
+        let has_unready_replicas = findings.any(|it| it.is_about(&metric.name) && it.cause.is_unready_replicas());
         Some(match step.blocks_since().or(estimated_since) {
             _ if load > above || expects_work || self.is_infinite(metric) => Work::Some,
             Some(since) if self.is_brief(since) => Work::BrieflyUnknown,
@@ -143,6 +145,7 @@ impl Pipeline<'_> {
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
                 Work::MayBeAbsent(metric.name.clone())
             }
+            None if has_unready_replicas => Work::BrieflyUnknown,
             None => Work::None,
         })
     }

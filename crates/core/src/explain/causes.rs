@@ -18,7 +18,12 @@ pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
     let limit = finding.limit.map(|limit| {
         let floor = limit.to;
-        format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
+        let pod = if finding.cause.is_unready_replicas() {
+            "an unready pod"
+        } else {
+            "a pod without data"
+        };
+        format!("a scale-down stops at {floor}, because {pod} counts as fully loaded: ")
     });
     let (since, limit) = (since.unwrap_or_default(), limit.unwrap_or_default());
     format!("{limit}{since}{}", cause(&finding.cause))
@@ -107,6 +112,18 @@ pub fn cause(cause: &Cause) -> String {
                 short(selector)
             ),
             &format!("when they are Ready again, at the latest at {}", time(*until)),
+        ),
+        Cause::UnreadyReplicas { count } => hold(
+            &format!("{} turned unready, so the query may lack their load", pods(*count)),
+            "when they have been Ready again for the query's lookback",
+        ),
+        Cause::FadingRates { selector, pods } => hold(
+            &format!(
+                "the rates of {} of the target's pods read low, because their samples of {} have stopped",
+                pods.len(),
+                short(selector)
+            ),
+            "when samples arrive again",
         ),
         Cause::RangeNotFull { selector, range } => hold(
             &format!(

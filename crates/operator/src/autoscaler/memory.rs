@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_api::{MetricStatus, v1beta1};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, Stored};
 use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Change, Continuity, History, Replicas};
+use autoscaler_promql::ReadinessLoss;
 use jiff::{SignedDuration, Timestamp};
 
 use super::latency::LatencyState;
@@ -14,7 +15,7 @@ use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
 use crate::workload::scale_target::KindHandle;
-use crate::workload::shortage::Shortage;
+use crate::workload::shortage::{REPORT_AFTER, Shortage};
 
 /// The history of decisions, and the facts about the target that one evaluation passes to the next.
 #[derive(Debug)]
@@ -23,6 +24,8 @@ pub(crate) struct Memory {
     pub history: History,
     /// Whether the history's readiness data must be stored in the status for the next leader.
     pub stores_readiness: bool,
+    /// The replicas that turned unready, if a query can estimate their load (R2).
+    pub readiness_loss: ReadinessLoss,
     /// The UID of the target that the history belongs to.
     pub target_uid: Option<String>,
     /// The handle that keeps the target's kind watched. `None` while the autoscaler is paused or invalid.
@@ -52,7 +55,8 @@ pub(crate) struct Memory {
 
 impl Memory {
     /// Restores the state from a status. `is_lost` means that a status exists but cannot be parsed.
-    pub(super) fn resume(status: &MetricAutoscalerStatus, is_lost: bool, when: Resumption) -> Self {
+    pub(super) fn resume(whole: &v1beta1::Status, is_lost: bool, when: Resumption) -> Self {
+        let status = &whole.base;
         let stored = match &status.history {
             _ if is_lost => Stored::Lost,
             Some(text) => Stored::Memory {
@@ -75,6 +79,7 @@ impl Memory {
         history.estimated_since = estimated.collect();
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         Self {
+            readiness_loss: resume_readiness_loss(whole, &history, when.now),
             history,
             cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
             stores_readiness: status.readiness.is_some(),
@@ -115,6 +120,7 @@ impl Memory {
         if self.target_uid.as_deref() != Some(uid) {
             if self.target_uid.is_some() {
                 self.history = History::default();
+                self.readiness_loss = ReadinessLoss::default();
                 self.shortage = None;
                 self.latencies.clear();
             }
@@ -134,6 +140,20 @@ impl Memory {
         }
         change
     }
+}
+
+/// Restores the replicas that turned unready. If the status shows neither those nor new ones, all replicas were Ready.
+/// So an outage also counts if it began while no operator ran.
+fn resume_readiness_loss(status: &v1beta1::Status, history: &History, now: Timestamp) -> ReadinessLoss {
+    if let Some(text) = &status.readiness_loss {
+        return ReadinessLoss::decode(text, now).unwrap_or_default();
+    }
+    let may_have_new_pods =
+        status.base.not_ready_since.is_some() || history.changes.have_replicas_come(REPORT_AFTER * 2, now);
+    if may_have_new_pods || !history.acting {
+        return ReadinessLoss::default();
+    }
+    ReadinessLoss::new(history.last_replicas.unwrap_or_default())
 }
 
 /// The circumstances in which a stored history is loaded.

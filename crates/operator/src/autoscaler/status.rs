@@ -28,6 +28,8 @@ pub(crate) struct StoredStatus {
     accepted: PackedStatus,
     /// The object's resourceVersion, for the next write.
     pub resource_version: String,
+    /// The value of `status.readinessLoss`, which every write adds to the status.
+    pub readiness_loss: Option<String>,
     /// The value of `status.effectiveMode`, which every write adds to the status.
     pub mode: Option<Mode>,
     /// The value of `status.rebalance`, which every write adds to the status.
@@ -140,6 +142,7 @@ impl StoredStatus {
     /// Starts from a status that the API server holds. `owed` means that a write is already pending.
     pub(crate) fn new(status: &v1beta1::Status, resource_version: String, owed: bool) -> Self {
         Self {
+            readiness_loss: status.readiness_loss.clone(),
             mode: status.effective_mode,
             rebalance: status.rebalance.clone().map(Box::new),
             withheld_since: None,
@@ -160,6 +163,7 @@ impl StoredStatus {
     /// is pending, and a write to an outdated CRD leaves them out.
     pub(crate) fn whole(&self, base: &MetricAutoscalerStatus) -> v1beta1::Status {
         let mut whole = v1beta1::Status::from(base.clone());
+        whole.readiness_loss.clone_from(&self.readiness_loss);
         whole.effective_mode = self.mode;
         whole.rebalance = self.rebalance.as_deref().cloned();
         whole

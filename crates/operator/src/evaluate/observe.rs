@@ -14,7 +14,7 @@ use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{
     Details, History, Observation, Reading, Replicas, Rollout, Standing, Target, TargetKind, explain,
 };
-use autoscaler_promql::PodNames;
+use autoscaler_promql::{PodNames, ReadinessLoss};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
@@ -80,6 +80,8 @@ pub(crate) struct Seen {
     pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
     /// The history before this evaluation. Set only if the data checks of a query need it at every evaluation.
     pub history: Option<Box<History>>,
+    /// The replicas that turned unready.
+    pub readiness_loss: ReadinessLoss,
     /// The metric sources that the queries are sent to.
     pub sources: ResolvedSources,
     /// The observed target.
@@ -276,6 +278,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         owned_pods: HashMap::new(),
         pods,
         history: needs_history.then(|| Box::new(memory.history.clone())),
+        readiness_loss: memory.readiness_loss.clone(),
         sources: memory.sources.clone(),
         target,
         reference,
@@ -385,6 +388,17 @@ fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView,
         .queries()
         .any(|it| readiness.turned_unready(it.query.look_back(), now).is_some());
     memory.stores_readiness = has_value_target || matters;
+
+    let estimating = spec
+        .queries()
+        .filter(|it| it.checks.is_checked && it.checks.can_estimate);
+    let look_back = estimating.map(|it| it.query.look_back()).max();
+    match (look_back, target.ready, target.replicas) {
+        (Some(look_back), Some(ready), Some(replicas)) => {
+            memory.readiness_loss.observe(ready, replicas, look_back, now);
+        }
+        _ => memory.readiness_loss = ReadinessLoss::default(),
+    }
 }
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {

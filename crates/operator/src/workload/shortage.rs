@@ -21,7 +21,7 @@ use super::scale_target::{TargetView, Targets};
 
 /// How long a target must have too few Ready replicas before that is reported, so that new pods have time to become
 /// Ready.
-const REPORT_AFTER: SignedDuration = SignedDuration::from_mins(2);
+pub(crate) const REPORT_AFTER: SignedDuration = SignedDuration::from_mins(2);
 
 /// The time after which the cause is looked up, so that the first report usually has it.
 const LOOK_UP_AFTER: SignedDuration = SignedDuration::from_secs(90);

@@ -5,7 +5,7 @@ use autoscaler_core::{Cause, Quantity, Reading, WhenMissing};
 use futures::future::try_join_all;
 
 use super::selected::Selected;
-use super::{Checked, ProbeContext, Store, loss, ranges};
+use super::{Checked, ProbeContext, Store, loss, ranges, understated};
 use crate::plan::QueryPlan;
 
 /// Verifies that a Missing or NaN reading may count as 0. An error gives the reason why it must not. `Ok(Some(_))`
@@ -33,6 +33,10 @@ pub(super) async fn prove<S: Store>(
         return Err(cause);
     }
     selectors.iter().try_for_each(is_within_range)?;
+    let unready = understated::unready_replicas(store, &selectors, context).await;
+    if let Some(cause) = unready.map_err(Cause::ProbeFailed)? {
+        return Ok(Some(cause));
+    }
     let without_up = selectors.iter().find(|selected| selected.current.lacks_up);
     Ok(without_up.map(|selected| Cause::UnknownSender {
         selector: selected.leaf.name(),

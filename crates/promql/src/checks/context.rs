@@ -3,6 +3,7 @@
 use autoscaler_core::{History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
+use super::readiness_loss::ReadinessLoss;
 use crate::pod_names::PodNames;
 use crate::response::PodLabels;
 
@@ -39,6 +40,8 @@ pub struct ProbeContext {
     pub pod_names: Option<PodNames>,
     /// The replica counts of the target.
     pub workload: Workload,
+    /// The replicas of the target that turned unready.
+    pub readiness_loss: ReadinessLoss,
 }
 
 impl ProbeContext {
@@ -56,6 +59,7 @@ impl ProbeContext {
             namespace: String::new(),
             pod_names: None,
             workload: Workload::default(),
+            readiness_loss: ReadinessLoss::default(),
         }
     }
 

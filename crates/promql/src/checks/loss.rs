@@ -47,7 +47,8 @@ pub(super) async fn find_lost_suppliers<S: Store>(
     Ok(causes.max_by_key(|cause| cause.missing_pods().unwrap_or(Replicas::MAX)))
 }
 
-async fn find_selector_loss<S: Store>(
+/// Reports the loss of one selector, like [`find_lost_suppliers`].
+pub(super) async fn find_selector_loss<S: Store>(
     store: &S,
     selected: &Selected<'_, S::Scope>,
     counts_pods: bool,

@@ -92,6 +92,14 @@ impl Leaf {
         }
     }
 
+    /// Returns the offset, if it allows for late samples. One of more than five minutes selects a baseline instead.
+    pub(crate) fn short_offset(&self) -> SignedDuration {
+        if self.offset > super::LOOKBACK_DELTA {
+            return SignedDuration::ZERO;
+        }
+        self.offset.max(SignedDuration::ZERO)
+    }
+
     /// Returns whether a join restricts which of the selector's series count.
     pub fn is_joined(&self) -> bool {
         self.partners != Partners::default()

@@ -486,3 +486,15 @@ fn r2_r2a_corrected_query_shifts_late_ranges_and_replaces_rate_with_increase() {
         "1 / sum((increase(late[5m] offset 40s) / 300)) + irate(m[1m])"
     );
 }
+
+#[test]
+fn r10_offset_of_more_than_five_minutes_is_a_baseline() {
+    for (query, seconds) in [
+        ("rate(m[2m] offset 5m)", 300),
+        ("rate(m[2m] offset 301s)", 0),
+        ("m offset 1m / m offset 1d", 60),
+        ("max_over_time((m offset 30s)[2m:] offset 1m)", 90),
+    ] {
+        assert_eq!(PlannedQuery::new(query, None).offset().as_secs(), seconds, "{query}");
+    }
+}

@@ -63,6 +63,43 @@ fn r14_estimate_for_unscraped_pods_enters_the_stabilization_window_after_two_min
     assert_eq!((after_a_loss_of(105), after_a_loss_of(120)), (2, 4));
 }
 
+/// Returns the second at which the target first scales down, and to what. The load falls from 6 replicas to 2 after
+/// second 0, and one pod lacks the data of the metric that `lacking` names.
+fn first_scale_down(lacking: impl Fn(i64) -> Option<&'static str>) -> (i64, u32) {
+    let mut policy = windowed();
+    policy.metrics.push(metric("other", TargetKind::AverageValue, "100"));
+    let mut history = settled(6);
+    for second in (0..900).step_by(15) {
+        let reading = fresh(if second == 0 { "600" } else { "200" });
+        let mut observation = observe(6, reading.clone());
+        observation.readings.push(MetricReading::one("other", reading));
+        let mut details = Details::default();
+        if second > 0
+            && let Some(name) = lacking(second)
+        {
+            details = unscraped(1);
+            details.findings[0].metric = Some(name.to_owned());
+        }
+        let decision = decide_with(&policy, &observation, &details, &history, at(second));
+        if decision.change().is_some() {
+            return (second, decision.desired.get());
+        }
+        history = decision.history;
+    }
+    panic!("no scale-down");
+}
+
+#[test]
+fn r14_brief_estimate_does_not_use_up_the_window() {
+    assert_eq!(first_scale_down(|second| (second <= 105).then_some("load")), (405, 2));
+}
+
+#[test]
+fn r14_estimates_of_two_metrics_in_turn_extend_a_recommendation_by_two_minutes_at_most() {
+    let in_turn = |second| Some(if second % 120 < 60 { "load" } else { "other" });
+    assert_eq!(first_scale_down(in_turn), (420, 3));
+}
+
 #[test]
 fn r25_unscraped_pod_prevents_scaling_to_zero() {
     let desired =

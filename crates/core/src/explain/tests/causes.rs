@@ -93,6 +93,11 @@ fn each_data_check_has_its_own_message() {
             grows_with_range: true,
         },
         Cause::LongRange(advice(300, 15)),
+        Cause::UnreadyReplicas { count },
+        Cause::FadingRates {
+            selector: selector(),
+            pods: ["web-0", "web-1"].map(str::to_owned).into(),
+        },
     ];
     assert_snapshot!(causes.map(|found| cause(&found)).join("\n"));
 }

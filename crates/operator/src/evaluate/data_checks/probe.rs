@@ -1,7 +1,6 @@
 //! Runs the data checks before a change (R1), and checks that a query could wake the target
 //! from zero (R25). Does not borrow the autoscaler, so membership checks can run while the probes wait.
 
-use autoscaler_core::per_pod::PodSample;
 use autoscaler_core::{Cause, Decision, Finding, History, MetricReading};
 use autoscaler_promql::{Checked, PodNames, ProbeContext, QueryResult, Workload};
 use futures::future::{join, join_all};
@@ -81,15 +80,14 @@ async fn probe(
 
 /// Converts the checked result of a query to the types that a decision takes.
 pub(crate) fn to_reading(seen: &Seen, metric: &QueryMetric, checked: Checked) -> (MetricReading, Vec<Finding>) {
-    let since = seen.now.saturating_sub(metric.query.spans()).unwrap_or(seen.now);
-    let samples = checked
-        .amounts
-        .into_iter()
-        .map(|(pod, value)| (pod, PodSample { value, since }));
     let reading = MetricReading {
         name: metric.name.clone(),
+        pods: metric
+            .checks
+            .per_pod
+            .is_some()
+            .then(|| checked.pod_samples(&metric.query, seen.now)),
         reading: checked.reading,
-        pods: metric.checks.per_pod.is_some().then(|| samples.collect()),
     };
     let findings = checked
         .causes
@@ -105,6 +103,7 @@ pub(crate) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History
         namespace: seen.namespace.clone(),
         pod_names: name_pattern(seen).or_else(|| watched_names(seen)),
         workload: Workload::new(observed.replicas, observed.ready, history, look_back, seen.now),
+        readiness_loss: seen.readiness_loss.clone(),
         ..metric.checks.clone()
     }
 }

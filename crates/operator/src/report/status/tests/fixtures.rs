@@ -95,6 +95,7 @@ pub(super) fn decided_at<const N: usize>(
         conflict: None,
         owned_pods: std::collections::HashMap::new(),
         history: None,
+        readiness_loss: autoscaler.memory.readiness_loss.clone(),
         details: autoscaler_core::Details::default(),
         pods: Ok(None),
         sources: autoscaler.memory.sources.clone(),

@@ -1,0 +1,57 @@
+//! Finds the target's pods that are part of a result, but with less than their load (R2, R10).
+
+use std::collections::BTreeSet;
+
+use autoscaler_core::{Cause, Failure, Replicas};
+
+use super::selected::Selected;
+use super::{Checked, ProbeContext, Store, loss};
+
+/// Reports unready replicas and fading rates, for a result that may otherwise cause a scale-down.
+pub(super) async fn find<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    checked: &Checked,
+    context: &ProbeContext,
+) -> Result<Vec<Cause>, Failure> {
+    let mut causes = Vec::from_iter(unready_replicas(store, selectors, context).await?);
+    for selected in selectors.iter().filter(|selected| !selected.leaf.lingers) {
+        let with_data = selected.pods_with_data();
+        let fading = checked.amounts.keys().filter(|pod| !with_data.contains(pod.as_str()));
+        let pods: BTreeSet<String> = fading.cloned().collect();
+        // A series may also end while its pod is scraped, and its rate then falls rightly.
+        if !pods.is_empty()
+            && loss::find_selector_loss(store, selected, true, context)
+                .await?
+                .is_some()
+        {
+            let selector = selected.leaf.name();
+            causes.push(Cause::FadingRates { selector, pods });
+            break;
+        }
+    }
+    Ok(causes)
+}
+
+/// Reports the replicas that were unready within the lookback of a selector whose series the target's pods supply.
+pub(super) async fn unready_replicas<S: Store>(
+    store: &S,
+    selectors: &[Selected<'_, S::Scope>],
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    if !context.can_estimate || context.pod_names.is_none() {
+        return Ok(None);
+    }
+    let mut count = Replicas::ZERO;
+    for selected in selectors {
+        let Selected {
+            leaf, scope, current, ..
+        } = selected;
+        let period = leaf.look_back + leaf.short_offset() + selected.lateness().unwrap_or_default();
+        let unready = context.readiness_loss.within(period);
+        if unready > count && !(current.pods.is_empty() && store.past_pods(scope).await?.is_empty()) {
+            count = unready;
+        }
+    }
+    Ok((count > Replicas::ZERO).then_some(Cause::UnreadyReplicas { count }))
+}
