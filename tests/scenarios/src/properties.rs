@@ -3,15 +3,24 @@
 //! - Liveness: on healthy data the target follows its load as it does with `dataChecks: Disabled`.
 //! - Safety: lost data alone causes no scale-down.
 //!
-//! The worlds leave out the known limits of R2, share the load evenly, and use the default stabilization window.
+//! The worlds leave out what R2 cannot tell from less load:
+//!
+//! - an exporter that stops pushing, leaves `up`, or has lost its backend without saying so;
+//! - a loss after the store has lost its past, and with it the evidence of which series existed;
+//! - a pause of the store within 15 minutes of another loss, because no earlier range shows how many samples fill one;
+//! - series that resume after an outage that was longer than their life before it;
+//! - a loss behind a recording rule or a Pushgateway;
+//! - a pod that carries more than its share, so the load is shared evenly;
+//! - some pods that are unready while others are not scraped, so only one loss applies at a time.
 
 mod monitored;
+mod outages;
 
 use jiff::SignedDuration;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use monitored::{INTERVAL, Loss, Monitored, Setup, Supplier};
+use monitored::{INTERVAL, Loss, Monitored, Setup, Supplier, TICK};
 
 const WINDOW: SignedDuration = SignedDuration::from_mins(5);
 
@@ -37,6 +46,7 @@ fn tidy() -> impl Strategy<Value = Setup> {
         (15, None),
         (60, None),
         (15, Some(60)),
+        (15, Some(120)),
         (15, Some(300)),
         (30, Some(120)),
         (60, Some(300)),
@@ -102,31 +112,66 @@ fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
     // total reads a few percent high for one range. That can keep the last surplus replica for another window.
     let ends_pushed_series = !is_scale_up && setup.is_pushed && setup.supplier == Supplier::Pods;
     let extrapolation = setup.range.filter(|_| ends_pushed_series).map(|range| range + WINDOW);
-    wait + extrapolation.unwrap_or_default() + INTERVAL * 2
+    // A second step waits until the late samples are newer than the first (R10).
+    let awaits_samples = !is_scale_up && setup.supplier == Supplier::PerPod && !setup.delay.is_zero();
+    let second_step = if awaits_samples {
+        setup.delay + setup.scrape
+    } else {
+        SignedDuration::ZERO
+    };
+    wait + second_step + extrapolation.unwrap_or_default() + INTERVAL * 2
 }
 
-/// Generates a setup with a loss that leaves evidence in it.
-fn lossy() -> impl Strategy<Value = (Setup, Loss)> {
-    tidy().prop_flat_map(|setup| {
+/// Generates a setup, and losses that leave evidence in it. Each has its length and the pause after it, in ticks.
+fn lossy() -> impl Strategy<Value = (Setup, Vec<(Loss, i32, i32)>)> {
+    (tidy(), select(vec![minutes(1), WINDOW]), any::<bool>()).prop_flat_map(|(setup, window, is_staggered)| {
+        let setup = Setup {
+            is_staggered,
+            window,
+            ..setup
+        };
         let mut losses = vec![
             Loss::QueryFails,
             Loss::QueryWarns,
             Loss::AllSamplesStop,
             Loss::StoreLosesItsPast,
         ];
-        for count in [1, 2, 8] {
+        for count in [1, 2, 5, 8] {
             match (setup.supplier, setup.is_pushed) {
                 (Supplier::Exporters(_), false) => losses.push(Loss::Down(count)),
                 // An exporter that stops pushing looks like one that has ended, which is a known limit.
                 (Supplier::Exporters(_), true) => {}
-                (Supplier::Pods | Supplier::PerPod, true) => losses.push(Loss::Unscraped(count)),
+                (Supplier::Pods | Supplier::PerPod, true) => {
+                    losses.extend([Loss::Unscraped(count), Loss::Unready(count)]);
+                }
                 (Supplier::Pods | Supplier::PerPod, false) => {
-                    losses.extend([Loss::Down(count), Loss::CrashLoop(count), Loss::Unscraped(count)]);
+                    losses.extend([
+                        Loss::Down(count),
+                        Loss::CrashLoop(count),
+                        Loss::Unscraped(count),
+                        Loss::Unready(count),
+                    ]);
                 }
             }
         }
-        (Just(setup), select(losses))
+        let length = prop_oneof![12 => 1..=36, 8 => 37..=240, 1 => 241..=3_600];
+        (
+            Just(setup),
+            prop::collection::vec((select(losses), length, 0..=36), 1..=4),
+        )
     })
+}
+
+/// Returns the lowest share of the needed replicas that a loss may leave. A rate that passes the checks may read 15 %
+/// low, or lack one and a half scrapes (R2). The default window outlasts the latter.
+fn least_percent(setup: &Setup) -> u32 {
+    match setup.range {
+        None => 100,
+        Some(_) if setup.window == WINDOW => 85,
+        Some(range) => u32::try_from(100 - 150 * setup.scrape.as_secs() / range.as_secs())
+            .unwrap()
+            .min(85),
+    }
 }
 
 proptest! {
@@ -150,19 +195,26 @@ proptest! {
     #[test]
     #[ignore = "slow: make test-extended"]
     fn r2_lost_data_alone_never_causes_a_scale_down(
-        (setup, loss) in lossy(),
-        needed in 2..=7_u32,
-        length in prop_oneof![8 => 1..=20_i64, 1 => 21..=300_i64],
+        (setup, losses) in lossy(),
+        needed in 2..=10_u32,
     ) {
-        let mut world = Monitored::new(&setup, needed, minutes(6 * 60), true);
-        let before = world.run(minutes(6)).min();
-        world.lose(Some(loss));
-        let during = world.run(minutes(length)).min();
-        world.lose(None);
-        let after = world.run(minutes(15)).min();
-        // A rate may read 15 % low (R2).
-        let least = if setup.range.is_some() { (needed * 85).div_ceil(100) } else { needed };
-        prop_assert!([before, during, after].iter().all(|replicas| *replicas >= Some(least)), "{before:?} {during:?} {after:?}");
+        // A probe finds a resumed series only if it existed for about as long as the outage lasted.
+        let total: i32 = losses.iter().map(|(_, length, _)| length).sum();
+        let mut world = Monitored::new(&setup, needed, minutes(20) + TICK * total * 2, true);
+        let mut end = minutes(6);
+        for (loss, length, pause) in losses {
+            if loss == Loss::AllSamplesStop {
+                end += minutes(15);
+            }
+            world.lose(loss, end, TICK * length);
+            end += TICK * (length + pause);
+            if loss == Loss::StoreLosesItsPast {
+                break;
+            }
+        }
+        let lowest = world.run(end + minutes(15)).min();
+        let least = (needed * least_percent(&setup)).div_ceil(100);
+        prop_assert!(lowest >= Some(least), "{lowest:?}");
     }
 }
 
@@ -171,9 +223,9 @@ proptest! {
 #[test]
 fn r2_lost_data_causes_a_scale_down_if_data_checks_are_disabled() {
     let setup = Setup::default();
-    for loss in [Loss::Down(2), Loss::CrashLoop(2), Loss::Unscraped(2)] {
+    for loss in [Loss::Down(2), Loss::CrashLoop(2), Loss::Unscraped(2), Loss::Unready(2)] {
         let mut world = Monitored::new(&setup, 6, minutes(30), false);
-        world.lose(Some(loss));
+        world.lose(loss, seconds(0), minutes(15));
         assert!(world.run(minutes(15)).min() < Some(6), "{loss:?}");
     }
 }

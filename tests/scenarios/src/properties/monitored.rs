@@ -1,7 +1,8 @@
 //! Generates the series of a simulated workload during the run, because they depend on the pods that the operator
 //! scales.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 use autoscaler_core::{Continuity, FailureClass, Replicas};
 use jiff::SignedDuration;
@@ -14,6 +15,9 @@ use crate::world::World;
 
 /// The time between two evaluations.
 pub(super) const INTERVAL: SignedDuration = SignedDuration::from_secs(15);
+
+/// The resolution of losses and of the scrapes' phases.
+pub(super) const TICK: SignedDuration = SignedDuration::from_secs(5);
 
 /// The load of one needed replica. With the target value 100, it is outside the tolerance of the next count.
 const LOAD_PER_REPLICA: f64 = 97.0;
@@ -31,9 +35,17 @@ pub(super) enum Supplier {
 
 /// The way in which a workload is monitored.
 #[derive(Debug, Clone)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the properties vary each setting independently"
+)]
 pub(super) struct Setup {
     pub supplier: Supplier,
     pub scrape: SignedDuration,
+    /// Whether the suppliers are scraped at different times.
+    pub is_staggered: bool,
+    /// The scale-down stabilization window.
+    pub window: SignedDuration,
     /// The range of the rate; a gauge has none.
     pub range: Option<SignedDuration>,
     /// The time from a sample's timestamp to its arrival.
@@ -54,6 +66,8 @@ impl Default for Setup {
         Self {
             supplier: Supplier::Pods,
             scrape: INTERVAL,
+            is_staggered: false,
+            window: SignedDuration::from_mins(5),
             range: None,
             delay: SignedDuration::ZERO,
             is_pushed: false,
@@ -74,8 +88,10 @@ pub(super) enum Loss {
     StoreLosesItsPast,
     /// Scrapes fail, and the pods stay Ready.
     Down(u32),
-    /// Scrapes fail, and the pods are not Ready.
+    /// Scrapes fail, the pods are not Ready, and their counters are reset.
     CrashLoop(u32),
+    /// The pods are scraped, but are not Ready. No other pod takes over their load.
+    Unready(u32),
     /// The pods stay Ready, and leave `up` or stop pushing.
     Unscraped(u32),
 }
@@ -85,6 +101,8 @@ struct Pod {
     name: String,
     /// A number that no other pod has had.
     serial: u32,
+    /// The second of the scrape interval in which the pod is scraped.
+    phase: i64,
     counter: f64,
 }
 
@@ -92,15 +110,15 @@ struct Pod {
 pub(super) struct Monitored {
     /// The replica count that the load needs.
     pub needed: u32,
-    setup: Setup,
+    pub setup: Setup,
     world: World,
     operator: Operator,
     now: SignedDuration,
-    loss: Option<Loss>,
+    losses: Vec<(Loss, Range<SignedDuration>)>,
     pods: Vec<Pod>,
     serial: u32,
-    /// The series of the last scrape.
-    scraped: Vec<Labels>,
+    /// For each phase, the series of its last scrape.
+    scraped: BTreeMap<i64, Vec<Labels>>,
     in_transit: VecDeque<(SignedDuration, Labels, Point)>,
 }
 
@@ -114,46 +132,69 @@ impl Monitored {
             operator: Operator::resume(Form::Uninterrupted, &world, Continuity::Unbroken, past),
             world,
             now: SignedDuration::ZERO,
-            loss: None,
+            losses: Vec::new(),
             pods: Vec::new(),
             serial: 100,
-            scraped: Vec::new(),
+            scraped: BTreeMap::new(),
             in_transit: VecDeque::new(),
         };
         monitored.happen(TimelineEvent::Replicas(Replicas::new(needed)));
-        while monitored.now < past {
-            monitored.advance();
-        }
+        monitored.pass(past);
         monitored
+    }
+
+    /// Lets time pass without an evaluation.
+    pub(super) fn pass(&mut self, length: SignedDuration) {
+        for _ in 0..length.as_secs() / TICK.as_secs() {
+            self.advance();
+        }
     }
 
     /// Runs the operator for a time, and yields the replica count after each evaluation.
     pub(super) fn run(&mut self, length: SignedDuration) -> impl Iterator<Item = u32> {
         (0..length.as_secs() / INTERVAL.as_secs()).map(|_| {
-            self.advance();
+            self.pass(INTERVAL);
             self.operator.evaluate(&mut self.world, self.now).to.get()
         })
     }
 
-    /// Begins or ends a loss.
-    pub(super) fn lose(&mut self, loss: Option<Loss>) {
-        self.loss = loss;
-        let answers = match loss {
+    /// Plans a loss that begins `after` this much time.
+    pub(super) fn lose(&mut self, loss: Loss, after: SignedDuration, length: SignedDuration) {
+        let start = self.now + TICK + after;
+        self.losses.push((loss, start..start + length));
+    }
+
+    fn current_losses(&self) -> impl Iterator<Item = Loss> {
+        let current = self.losses.iter().filter(|(_, period)| period.contains(&self.now));
+        current.map(|(loss, _)| *loss)
+    }
+
+    /// Returns the current loss of samples, if any.
+    fn loss(&self) -> Option<Loss> {
+        self.current_losses()
+            .find(|loss| !matches!(loss, Loss::QueryFails | Loss::QueryWarns))
+    }
+
+    fn apply_loss(&mut self) {
+        let loss = self.loss();
+        let answers = match self.current_losses().next() {
             Some(Loss::QueryFails) => Answers::Fails(FailureClass::Unreachable),
             Some(Loss::QueryWarns) => Answers::WithWarning,
             _ => Answers::Well,
         };
         self.happen(TimelineEvent::Source { answers, metric: None });
         self.happen(TimelineEvent::Ready(match loss {
-            Some(Loss::CrashLoop(count)) => Readiness::Fixed(Replicas::new(self.needed.saturating_sub(count))),
+            Some(Loss::CrashLoop(count) | Loss::Unready(count)) => {
+                Readiness::Fixed(Replicas::new(self.world.target.replicas.get().saturating_sub(count)))
+            }
             _ => Readiness::After(SignedDuration::ZERO),
         }));
-        if loss == Some(Loss::StoreLosesItsPast) {
+        if loss == Some(Loss::StoreLosesItsPast) && self.losses.iter().any(|(_, period)| period.start == self.now) {
             self.world.series.clear();
         }
     }
 
-    fn happen(&mut self, happening: TimelineEvent) {
+    pub(super) fn happen(&mut self, happening: TimelineEvent) {
         let time = self.now;
         self.world.happen(&Event {
             line: 0,
@@ -162,18 +203,16 @@ impl Monitored {
         });
     }
 
-    /// Lets one interval pass. Scrapes come a few seconds before an evaluation.
+    /// Lets one tick pass. Scrapes come a few seconds before its end.
     fn advance(&mut self) {
-        self.now += INTERVAL;
+        self.now += TICK;
+        self.apply_loss();
         let is_due = |every: SignedDuration| self.now.as_secs() % every.as_secs() == 0;
-        let (replaces, scrapes) = (self.setup.replaced_every.is_some_and(is_due), is_due(self.setup.scrape));
-        if replaces && self.pods.len() > 1 {
+        if self.setup.replaced_every.is_some_and(is_due) && self.pods.len() > 1 {
             self.pods.remove(0);
         }
         self.match_replicas();
-        if scrapes {
-            self.scrape(self.now - SignedDuration::from_secs(4));
-        }
+        self.scrape(self.now - SignedDuration::from_secs(4));
         let arrived = self
             .in_transit
             .partition_point(|(at, ..)| *at + self.setup.delay <= self.now);
@@ -205,7 +244,9 @@ impl Monitored {
             // A pod of a StatefulSet continues the series of its predecessor.
             let is_stable = self.setup.supplier == Supplier::PerPod;
             let serial = if is_stable { 0 } else { self.serial };
+            let shift = if self.setup.is_staggered { self.serial * 5 } else { 0 };
             self.pods.push(Pod {
+                phase: i64::from(shift) * TICK.as_secs() % self.setup.scrape.as_secs(),
                 name,
                 serial,
                 counter: 0.0,
@@ -214,16 +255,17 @@ impl Monitored {
     }
 
     fn scrape(&mut self, at: SignedDuration) {
-        let mut samples = self.samples();
+        let phase = self.now.as_secs() % self.setup.scrape.as_secs();
+        let mut samples = self.samples(phase);
         if self.setup.is_pushed {
             samples.retain(|(labels, _)| labels[NAME] != "up");
         }
-        if self.loss == Some(Loss::AllSamplesStop) {
+        if self.loss() == Some(Loss::AllSamplesStop) {
             return;
         }
         let present = samples.iter().map(|(labels, _)| labels.clone()).collect();
-        for labels in std::mem::replace(&mut self.scraped, present) {
-            if !self.setup.is_pushed && !self.scraped.contains(&labels) {
+        for labels in self.scraped.insert(phase, present).unwrap_or_default() {
+            if !self.setup.is_pushed && !self.scraped[&phase].contains(&labels) {
                 self.in_transit.push_back((at, labels, Point::Stale));
             }
         }
@@ -233,16 +275,25 @@ impl Monitored {
         self.in_transit.extend(samples);
     }
 
-    /// Returns the samples of one scrape of all pods.
-    fn samples(&mut self) -> Vec<(Labels, f64)> {
+    /// Counts one tick of load, and returns the samples of the pods that are scraped in this phase.
+    fn samples(&mut self, phase: i64) -> Vec<(Labels, f64)> {
+        let loss = self.loss();
         let setup = &self.setup;
         let busy = setup.busy_pods.unwrap_or(usize::MAX).min(self.pods.len());
         let share = f64::from(self.needed) * LOAD_PER_REPLICA / f64::from(u32::try_from(busy).unwrap());
         let mut samples = Vec::new();
         for (index, pod) in (0..).zip(&mut self.pods) {
-            pod.counter += share * setup.scrape.as_secs_f64();
+            let mut share = share;
+            match loss {
+                Some(Loss::CrashLoop(count)) if index < count => pod.counter = 0.0,
+                Some(Loss::Unready(count)) if index < count => share = 0.0,
+                _ => pod.counter += share * TICK.as_secs_f64(),
+            }
+            if pod.phase != phase {
+                continue;
+            }
             let labels = |name, key| labels(name, &pod.name, pod.serial, key);
-            match self.loss {
+            match loss {
                 Some(Loss::Unscraped(count)) if index < count => continue,
                 Some(Loss::Down(count) | Loss::CrashLoop(count)) if index < count => {
                     samples.push((labels("up", None), 0.0));
@@ -259,7 +310,7 @@ impl Monitored {
                 samples.push((labels("load", Some("rare")), 0.0));
             }
         }
-        if setup.has_failed_pod {
+        if setup.has_failed_pod && phase == 0 {
             let is_alive = self.now < SignedDuration::from_mins(20);
             samples.push((labels("up", "web-99", 99, None), f64::from(is_alive)));
             samples.extend(is_alive.then(|| (labels("load", "web-99", 99, None), 0.0)));
@@ -294,9 +345,10 @@ fn scenario(setup: &Setup, is_checked: bool) -> Scenario {
         Supplier::Pods | Supplier::Exporters(_) => format!("sum({series})"),
     };
     let checks = if is_checked { "Enabled" } else { "Disabled" };
+    let window = setup.window.as_secs();
     let text = format!(
-        "scenario generated\npolicy\n bounds 1 20\n metric load averageValue 100 of {query} dataChecks {checks}\n\
-         event 0s replicas 1\nat 0s 1 because missing"
+        "scenario generated\npolicy\n bounds 1 20\n metric load averageValue 100 of {query} dataChecks {checks}\n \
+         scaleDown window {window}s\nevent 0s replicas 1\nat 0s 1 because missing"
     );
     crate::parse(&text).unwrap().remove(0)
 }

@@ -1,0 +1,176 @@
+//! Ordinary outages of ten pods with the README's query: they cause no scale-down, and delay a real one only by a
+//! bounded time (R2, R10, R14).
+
+use autoscaler_core::Replicas;
+
+use super::monitored::Loss::{self, CrashLoop, Down, QueryFails, Unready, Unscraped};
+use super::monitored::{INTERVAL, Monitored, Setup, Supplier};
+use super::{minutes, seconds};
+use crate::scenario::{RolloutSeen, TimelineEvent};
+
+/// Returns a world whose window has only steady recommendations.
+fn ten_pods(supplier: Supplier, window: i64, is_staggered: bool) -> Monitored {
+    let setup = Setup {
+        supplier,
+        is_staggered,
+        window: seconds(window),
+        range: Some(minutes(2)),
+        ..Setup::default()
+    };
+    let mut world = Monitored::new(&setup, 10, minutes(15), true);
+    world.run(minutes(6)).for_each(drop);
+    world
+}
+
+/// Asserts that all replicas stay during the periods of a loss, at every phase, and that a later fall scales down. A
+/// period is a start and a length in seconds.
+fn keeps_ten(supplier: Supplier, window: i64, loss: Loss, periods: &[(i64, i64)]) {
+    for (shift, is_staggered) in [(0, false), (10, false), (0, true), (5, true), (10, true)] {
+        let mut world = ten_pods(supplier, window, is_staggered);
+        for (start, length) in periods {
+            world.lose(loss, seconds(start + shift), seconds(*length));
+        }
+        let counts: Vec<u32> = world.run(minutes(18)).collect();
+        assert!(
+            counts.iter().all(|count| *count == 10),
+            "{periods:?} + {shift} s: {counts:?}"
+        );
+        world.needed = 3;
+        assert_eq!(world.run(minutes(15)).last(), Some(3));
+    }
+}
+
+#[test]
+fn r2_scrapes_that_resume_cause_no_scale_down() {
+    for length in [75, 90, 105, 120] {
+        keeps_ten(Supplier::Pods, 60, Down(8), &[(0, length)]);
+    }
+}
+
+#[test]
+fn r2_pods_that_crash_once_or_in_a_loop_cause_no_scale_down() {
+    keeps_ten(Supplier::Pods, 60, CrashLoop(8), &[(0, 60)]);
+    let back_off = [(0, 20), (50, 30), (110, 50), (190, 90), (310, 170), (510, 50)];
+    keeps_ten(Supplier::Pods, 300, CrashLoop(8), &back_off);
+}
+
+#[test]
+fn r2_unready_pods_that_are_still_scraped_cause_no_scale_down() {
+    for supplier in [Supplier::Pods, Supplier::PerPod] {
+        keeps_ten(supplier, 60, Unready(10), &[(0, 150)]);
+        keeps_ten(supplier, 300, Unready(10), &[(0, 480)]);
+    }
+}
+
+#[test]
+fn r10_fading_rates_of_unscraped_pods_cause_no_scale_down() {
+    for loss in [Down(5), Down(8), Unscraped(5)] {
+        keeps_ten(Supplier::PerPod, 60, loss, &[(0, 200)]);
+    }
+}
+
+#[test]
+fn r10_late_or_stalled_samples_cause_no_second_scale_down() {
+    for (delay, stall) in [(60, 0), (0, 120)] {
+        let setup = Setup {
+            supplier: Supplier::PerPod,
+            window: seconds(20),
+            scrape: seconds(5),
+            range: Some(minutes(2)),
+            delay: seconds(delay),
+            ..Setup::default()
+        };
+        let mut world = Monitored::new(&setup, 14, minutes(15), true);
+        world.needed = 6;
+        world.pass(minutes(5));
+        assert_eq!(world.run(minutes(5)).find(|count| *count < 14), Some(6));
+        world.lose(Loss::AllSamplesStop, seconds(45), seconds(stall));
+        assert_eq!(
+            world.run(minutes(15)).min(),
+            Some(6),
+            "{delay} s late, stalled for {stall} s"
+        );
+        world.needed = 3;
+        assert_eq!(world.run(minutes(15)).last(), Some(3));
+    }
+}
+
+/// Asserts that a fall to three replicas keeps at most one more for each affected pod, and comes at most two minutes and
+/// one lookback later than on healthy data.
+fn follows_a_fall(supplier: Supplier, affected: u32, disturb: impl Fn(&mut Monitored)) {
+    for window in [60, 300] {
+        let mut healthy = ten_pods(supplier, window, true);
+        healthy.needed = 3;
+        let evaluations = healthy.run(minutes(30)).position(|count| count == 3).unwrap() + 1;
+        let due = INTERVAL * i32::try_from(evaluations).unwrap() + minutes(4);
+
+        let mut world = ten_pods(supplier, window, true);
+        disturb(&mut world);
+        world.needed = 3;
+        let counts: Vec<u32> = world.run(due).collect();
+        assert!(
+            (3..=3 + affected).contains(counts.last().unwrap()),
+            "window {window} s: {counts:?}"
+        );
+    }
+}
+
+#[test]
+fn r14_fall_scales_down_although_a_pod_is_replaced_every_two_minutes() {
+    follows_a_fall(Supplier::Pods, 1, |world| {
+        world.setup.replaced_every = Some(minutes(2));
+        // The new pod starts, and then waits for its first scrape.
+        for start in (1..30).step_by(2).map(minutes) {
+            world.lose(Unready(1), start, INTERVAL);
+            world.lose(Unscraped(1), start + INTERVAL, INTERVAL);
+        }
+    });
+}
+
+#[test]
+fn r14_fall_scales_down_although_holds_and_estimates_alternate() {
+    follows_a_fall(Supplier::Pods, 1, |world| {
+        for minute in 0..30 {
+            world.lose(QueryFails, minutes(minute), seconds(30));
+        }
+        world.lose(Down(1), seconds(0), minutes(60));
+    });
+}
+
+#[test]
+fn r2_fall_scales_down_although_one_pod_is_unready_for_good() {
+    for supplier in [Supplier::Pods, Supplier::PerPod] {
+        follows_a_fall(supplier, 1, |world| world.lose(Unready(1), seconds(0), minutes(60)));
+    }
+}
+
+#[test]
+fn r2_fall_scales_down_after_a_rollout_with_unavailable_pods() {
+    follows_a_fall(Supplier::Pods, 0, |world| {
+        world.happen(TimelineEvent::Rollout(Some(RolloutSeen::Updating {
+            updated: Replicas::new(2),
+            replicas: Replicas::new(10),
+            until: None,
+        })));
+        world.setup.replaced_every = Some(INTERVAL);
+        world.lose(Unready(2), seconds(0), seconds(150));
+        world.run(seconds(150)).for_each(drop);
+        world.setup.replaced_every = None;
+        world.happen(TimelineEvent::Rollout(None));
+    });
+}
+
+#[test]
+fn r2_unready_pods_do_not_delay_a_scale_up() {
+    for supplier in [Supplier::Pods, Supplier::PerPod] {
+        let setup = ten_pods(supplier, 300, true).setup;
+        let [checked, unchecked] = [true, false].map(|is_checked| {
+            let mut world = Monitored::new(&setup, 6, minutes(15), is_checked);
+            world.lose(Unready(2), minutes(1), minutes(60));
+            world.run(minutes(2)).for_each(drop);
+            world.needed = 18;
+            world.run(minutes(10)).position(|count| count >= 14).unwrap()
+        });
+        assert!(checked <= unchecked, "{supplier:?}: {checked}, {unchecked}");
+    }
+}
