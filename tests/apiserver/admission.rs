@@ -6,6 +6,7 @@ mod kubectl;
 mod profiles;
 mod quantities;
 mod queue;
+mod status;
 mod typed;
 
 use autoscaler_api::{GROUP, KIND, VERSION};

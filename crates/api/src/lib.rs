@@ -37,6 +37,7 @@ pub mod convert;
 pub mod error;
 pub mod limits;
 pub mod metric;
+mod omit;
 pub mod parse;
 pub mod profile;
 pub mod quantity;

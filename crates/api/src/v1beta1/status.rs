@@ -31,7 +31,7 @@ pub struct Status {
     #[schemars(length(max = 256))]
     pub readiness_loss: Option<String>,
     /// With spec.rebalance: the times of past rebalances.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub rebalance: Option<RebalanceStatus>,
 }
 
