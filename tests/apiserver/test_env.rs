@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use autoscaler_api::{KIND, MetricAutoscaler, MetricAutoscalerStatus};
+use autoscaler_api::{GROUP, KIND, MetricAutoscaler, MetricAutoscalerStatus};
 use autoscaler_testkit::audit::{AuditLog, Mark};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::environment::{clean_command, helm, path_with};
@@ -48,6 +48,8 @@ pub(crate) struct TestEnv {
     pub(crate) began: Mark,
     /// Whether the test expects denied requests. [`TestEnv::rights_are_missing`] sets it.
     pub(crate) lacks_rights: Arc<AtomicBool>,
+    /// Whether the test expects the API server to reject a status as invalid.
+    pub(crate) expects_invalid_status: bool,
     /// Keeps other tests from replacing the CRD of the second control plane.
     pub(crate) crd_lock: Option<RwLockReadGuard<'static, ()>>,
 }
@@ -101,6 +103,7 @@ impl TestEnv {
             directory,
             began: AuditLog::new(plane.audit_log_path()).mark().unwrap(),
             lacks_rights: Arc::default(),
+            expects_invalid_status: false,
             crd_lock: None,
         };
         env.grant_rights().await;
@@ -123,6 +126,7 @@ impl TestEnv {
             directory: self.directory.clone(),
             began: self.audit_log().mark().unwrap(),
             lacks_rights: self.lacks_rights.clone(),
+            expects_invalid_status: self.expects_invalid_status,
             crd_lock: None,
         }
     }
@@ -390,8 +394,21 @@ impl TestEnv {
     pub(crate) async fn status(&self, name: &str) -> MetricAutoscalerStatus {
         let resource = ApiResource::erase::<MetricAutoscaler>(&());
         let api: Api<DynamicObject> = Api::namespaced_with(self.client.clone(), &self.namespace, &resource);
-        let status = api.get(name).await.unwrap().data["status"].take();
+        // The API server may close an idle connection just as a long test reuses it.
+        let status = eventually(name, DEADLINE, || api.get(name)).await.data["status"].take();
         serde_json::from_value::<Option<_>>(status).unwrap().unwrap_or_default()
+    }
+
+    /// Returns the API server's message for each status of this test's operators that it has rejected as invalid.
+    pub(crate) fn invalid_statuses(&self) -> Vec<String> {
+        let mut rejected = self.audit_log().containing_since(self.began, r#""code":422"#).unwrap();
+        rejected.retain(|request| {
+            // An operator that a test installs from the manifests has another service account.
+            let is_own = request.user == self.user()
+                || request.namespace == self.namespace && request.user.starts_with("system:serviceaccount:");
+            is_own && request.group == GROUP && request.subresource == "status"
+        });
+        rejected.into_iter().map(|request| request.message).collect()
     }
 
     /// Waits until `fits` returns a value for the autoscaler's status, and returns that value.
@@ -484,6 +501,9 @@ impl Drop for TestEnv {
         }
         if !std::thread::panicking() {
             self.assert_nothing_was_denied();
+            if !self.expects_invalid_status {
+                assert_eq!(self.invalid_statuses(), [""; 0], "the operator wrote an invalid status");
+            }
         }
     }
 }

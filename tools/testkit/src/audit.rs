@@ -28,6 +28,8 @@ pub struct Request {
     pub name: String,
     /// The HTTP status of the response.
     pub code: u16,
+    /// The API server's message about a failed request.
+    pub message: String,
     /// The client's `User-Agent` header.
     pub user_agent: String,
     /// The request path and query string.
@@ -146,6 +148,7 @@ fn request(event: &Value) -> Request {
         namespace: text(event, "/objectRef/namespace"),
         name: text(event, "/objectRef/name"),
         code: code.unwrap_or_default(),
+        message: text(event, "/responseStatus/message"),
         user_agent: text(event, "/userAgent"),
         uri: text(event, "/requestURI"),
         credential: text(event, "/user/extra/authentication.kubernetes.io~1credential-id/0"),
@@ -190,7 +193,7 @@ mod tests {
                 {"op": "test", "path": "/spec/replicas", "value": 2}, {"op": "replace", "path": "/spec/replicas", "value": 3},
             ],
             "objectRef": {"apiGroup": "apps", "resource": "deployments", "subresource": "scale", "namespace": "a", "name": "web"},
-            "responseStatus": {"code": 409}, "annotations": {"authorization.k8s.io/decision": "forbid"},
+            "responseStatus": {"code": 409, "message": "stale"}, "annotations": {"authorization.k8s.io/decision": "forbid"},
         });
         format!("{event}\n")
     }
@@ -234,6 +237,7 @@ mod tests {
             namespace: "a".into(),
             name: "web".into(),
             code: 409,
+            message: "stale".into(),
             user_agent: "operator/1".into(),
             uri: "/apis/apps/v1/namespaces/a/deployments/web/scale?x=1".into(),
             credential: "JTI=1".into(),
