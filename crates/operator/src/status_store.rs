@@ -21,6 +21,8 @@ use crate::autoscaler::outdated_crd::OutdatedCrd;
 use crate::autoscaler::status::{StatusWrite, StoredStatus, WriteFailure};
 use crate::context::Context;
 
+const CRD_IS_OUTDATED: &str =
+    "the CRD of MetricAutoscaler is outdated, so some status fields are not stored: apply the CRDs of this version";
 const REBALANCE_NOT_STORED: &str = "the installed CustomResourceDefinition lacks status.rebalance, so each new leader may \
     move clients again: apply the CRDs of this operator version";
 
@@ -100,7 +102,10 @@ async fn record_result(
         stored.mark_gone();
         return StatusWrite::NotAccepted;
     }
-    tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, category, "failed to write status");
+    if stored.note_cause(&error.to_string()) {
+        let Snapshot { namespace, name, .. } = snapshot;
+        tracing::warn!(%namespace, %name, category, %error, "failed to write status");
+    }
     stored.outdated_crd = OutdatedCrd::from_error(next, &error).map(Box::new);
     let setback = match error.code() {
         _ if stored.outdated_crd.is_some() => WriteFailure::Refused,
@@ -136,7 +141,7 @@ async fn is_gone(client: &Client, guard: &ApiGuard, known: &Snapshot) -> bool {
 async fn apply(
     context: &Context,
     snapshot: &Snapshot,
-    stored: &StoredStatus,
+    stored: &mut StoredStatus,
     next: &MetricAutoscalerStatus,
 ) -> Result<String, CallError> {
     let mut whole = stored.whole(next);
@@ -144,16 +149,20 @@ async fn apply(
     match patch(context, snapshot, stored, json!(whole)).await {
         // Scaling needs none of these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
-            tracing::warn!(
-                namespace = %snapshot.namespace, name = %snapshot.name, %error,
-                "the CRD of MetricAutoscaler is outdated, so some status fields are not stored: apply the CRDs of this version"
-            );
+            if stored.note_cause(CRD_IS_OUTDATED) {
+                tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, %error, "{CRD_IS_OUTDATED}");
+            }
             let mut next = json!(next);
             let summary = next["summary"].as_str().unwrap_or_default();
             if stored.rebalance.is_some() && !summary.contains(REBALANCE_NOT_STORED) {
                 next["summary"] = clip(format!("{REBALANCE_NOT_STORED}; {summary}"), MAX_SUMMARY).into();
             }
             patch(context, snapshot, stored, next).await
+        }
+        // A status that only reports an outdated CRD omits the rejected fields, so its cause remains.
+        Ok(version) if stored.outdated_crd.is_none() => {
+            stored.clear_causes();
+            Ok(version)
         }
         result => result,
     }

@@ -28,6 +28,48 @@ async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
     api.patch_status(name, &parameters, &patch).await.is_err()
 }
 
+/// Counts the lines of the operator's log that contain `part`.
+fn logged(env: &TestEnv, part: &str) -> usize {
+    let log = std::fs::read_to_string(env.directory.join("operator.log")).unwrap();
+    log.lines().filter(|line| line.contains(part)).count()
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r21_message_of_a_rejected_status_is_logged_once_each_time_that_its_cause_appears() {
+    let (plane, _alone) = SecondPlane::exclusive().await;
+    let mut env = TestEnv::on(plane, "invalid").await;
+    env.expects_invalid_status = true;
+    env.set_load(100.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    install_variant(plane, |schema| {
+        schema["status"]["properties"]["effectiveMode"]["enum"] = json!(["Active"]);
+        schema["status"]["properties"]["targetUID"]["minLength"] = json!(2);
+    })
+    .await;
+    let refused = || rejects_status(&env, "web", "targetUID");
+    eventually("the stricter CRD is in force", DEADLINE, refused).await;
+
+    let _operator = env.operator().await;
+    for (times, generation) in [(1, 3), (2, 5)] {
+        let before = env.invalid_statuses().len();
+        env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
+        eventually("three writes are rejected", DEADLINE, || async {
+            env.invalid_statuses().len() >= before + 3
+        })
+        .await;
+        env.edit("web", json!({"spec": {"mode": "Active"}})).await;
+        env.wait_status("web", "a status is accepted again", |status| {
+            (status.observed_generation == Some(generation)).then_some(())
+        })
+        .await;
+        assert_eq!(logged(&env, "effectiveMode: Unsupported value"), times);
+    }
+    assert_mentions(&env.invalid_statuses()[0], &["effectiveMode"]);
+    install(plane).await;
+}
+
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autoscalers() {
@@ -124,7 +166,10 @@ async fn m23_summary_names_an_outdated_crd_for_as_long_as_it_drops_the_times_of_
             .unwrap();
     })
     .await;
-    wait_until_named(true).await;
+    for _ in 0..3 {
+        wait_until_named(true).await;
+    }
+    assert_eq!(logged(&env, "is outdated"), 1);
     install(plane).await;
     wait_until_named(false).await;
 }
@@ -153,6 +198,7 @@ async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
     env.set_load(500.0).await;
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("Deployment", "web").await, 3);
+    assert_eq!(logged(&env, "is outdated"), 1);
 
     install(plane).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;

@@ -21,6 +21,9 @@ const MAX_BACKOFF: Duration = Duration::from_mins(5);
 /// The maximum number of status writes with an unknown outcome that are tracked.
 const MAX_UNCONFIRMED: usize = 8;
 
+/// The maximum number of logged causes of failed writes that are remembered.
+const MAX_LOGGED: usize = 8;
+
 /// The last accepted status of an autoscaler, and the state of pending writes.
 #[derive(Debug)]
 pub(crate) struct StoredStatus {
@@ -47,6 +50,8 @@ pub(crate) struct StoredStatus {
     unaccepted: Option<PackedStatus>,
     /// The history and operation of each status write whose outcome is unknown, since the last accepted write.
     unconfirmed: Vec<StoredState>,
+    /// The causes of failed writes that were logged since the API server last accepted a whole status.
+    logged: Vec<String>,
     owed: bool,
     refusals: u32,
     not_before: BootTime,
@@ -153,6 +158,7 @@ impl StoredStatus {
             unaccepted: None,
             resource_version,
             unconfirmed: Vec::new(),
+            logged: Vec::new(),
             owed,
             refusals: 0,
             not_before: BootTime::default(),
@@ -191,6 +197,21 @@ impl StoredStatus {
         let before = self.reported.take();
         self.reported = (reported != accepted).then_some(reported);
         before.unwrap_or(accepted)
+    }
+
+    /// Records the cause of a failed write, and returns whether it has yet to be logged.
+    pub(crate) fn note_cause(&mut self, cause: &str) -> bool {
+        if self.logged.iter().any(|logged| logged == cause) {
+            return false;
+        }
+        self.logged.insert(0, cause.to_owned());
+        self.logged.truncate(MAX_LOGGED);
+        true
+    }
+
+    /// Forgets the causes of failed writes, so that one that returns is logged again.
+    pub(crate) fn clear_causes(&mut self) {
+        self.logged = Vec::new();
     }
 
     /// Returns whether no write is pending.

@@ -23,6 +23,8 @@ pub(super) struct StatusUpdate {
     name: String,
     resource_version: Option<String>,
     status: MembershipProfileStatus,
+    /// The error of the last attempt, which is not logged again.
+    last_error: String,
 }
 
 impl StatusUpdate {
@@ -35,6 +37,7 @@ impl StatusUpdate {
             name: object.metadata.name.clone().unwrap_or_default(),
             resource_version: object.metadata.resource_version.clone(),
             status,
+            last_error: String::new(),
         })
     }
 }
@@ -69,13 +72,17 @@ impl StatusWriter {
                 None => {}
             }
             let mut left = Vec::new();
-            for update in pending {
+            for mut update in pending {
                 if let Err(error) = self.write(&update).await {
-                    tracing::warn!(
-                        name = update.name,
-                        category = error.category(),
-                        "failed to write the status of a MembershipProfile"
-                    );
+                    if update.last_error != error.to_string() {
+                        update.last_error = error.to_string();
+                        tracing::warn!(
+                            name = update.name,
+                            category = error.category(),
+                            %error,
+                            "failed to write the status of a MembershipProfile"
+                        );
+                    }
                     if !matches!(error.code(), Some(404 | 409)) {
                         left.push(update);
                     }
