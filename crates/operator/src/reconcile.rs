@@ -62,7 +62,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         // Even after a slow query, the patch may wait for a fifth of the interval in the API request queue.
         let earliest_deadline = context.clock.boot().plus(autoscaler.interval() / 5);
         autoscaler.queue_entry.allow_until(earliest_deadline);
-        let acted = act(context, autoscaler, plan).await;
+        let mut acted = act(context, autoscaler, plan).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
@@ -70,7 +70,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if autoscaler.busy_pods.is_some() {
             Box::pin(update_marks(context, autoscaler, &acted)).await;
         }
-        members::follow_decision(context, autoscaler, &acted).await;
+        members::follow_decision(context, autoscaler, &mut acted).await;
 
         // 5. Report: write the status, events, metrics and log.
         return report(context, autoscaler, acted).await;

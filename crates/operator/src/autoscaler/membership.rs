@@ -596,6 +596,8 @@ impl MembershipState {
         // A withdrawal follows the latest decision, not the one that began the join.
         let explanation = match &self.execution.explanation {
             Some(explanation) if operation.work != Work::Join(Join::Withdrawing) => Some(explanation),
+            // The latest decision saw the member stop, and may no longer call for its leave.
+            None if matches!(operation.work, Work::Leave(_)) => None,
             Some(_) | None => self.evaluation.explanation.as_ref(),
         };
         let doing = explain::operation(operation);

@@ -3,8 +3,8 @@
 use std::pin::{Pin, pin};
 
 use autoscaler_api::Mode;
-use autoscaler_core::membership::Stop;
-use autoscaler_core::{Replicas, explain};
+use autoscaler_core::membership::{Member, Stop};
+use autoscaler_core::{Direction, Replicas, explain};
 use futures::future::{Either, select};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
@@ -13,12 +13,14 @@ use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::context::Context;
+use crate::evaluate::decide::Decided;
+use crate::evaluate::observe::Seen;
 use crate::membership;
 use crate::report::report_membership_check;
 
 /// Makes an evaluation's result the goal of membership operations, and runs a check if one is due. Without
 /// `spec.membership`, it only cleans up after the removal of that field.
-pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
+pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &mut Acted) {
     let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
     let intent = intent_of(undecided, acted);
     let explanation = if autoscaler.has_members() {
@@ -30,6 +32,39 @@ pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscal
         .membership
         .record_evaluation(&autoscaler.snapshot, intent, explanation);
     Box::pin(reconcile_members(context, autoscaler)).await;
+    if let (Acted::Decided { decided, .. }, Some(goal)) = (acted, autoscaler.membership.goal()) {
+        drop_skipped_limits(decided, goal);
+    }
+}
+
+/// Replaces a hold on the way to `goal` with the decision that the operations follow. They skip cooldowns and rate
+/// limits (M20), so the status must not name those.
+fn drop_skipped_limits(decided: &mut Decided, goal: Replicas) {
+    let decision = &decided.decision;
+    let towards = |replicas| Direction::between(decision.current, replicas);
+    let wanted = decision.merged().and_then(|(_, wanted)| towards(wanted));
+    let is_held = decision.change().is_none() && wanted.is_some() && wanted == towards(goal);
+    if is_held
+        && decided.seen.mode == Mode::Active
+        && let Some(free) = decided.free.take()
+    {
+        decided.decision = *free;
+    }
+}
+
+/// Hides the `Ready` condition of the leaving member from per-pod queries, so that its own sample counts. A drain can
+/// make the pod unready. It would then count as at the target value (R10), which would abort its leave (M5).
+pub(super) fn count_leaver(seen: &mut Seen, leaver: &Member) {
+    let Some(mut pods) = seen.observation.pods.clone() else {
+        return;
+    };
+    let name = format!("{}-{}", seen.reference.name, leaver.ordinal);
+    if let Some(pod) = pods.iter_mut().find(|pod| pod.name == name) {
+        pod.ready = None;
+    }
+    for metric in seen.spec.queries().filter(|metric| metric.checks.per_pod.is_some()) {
+        seen.details.pods.insert(metric.name.clone(), pods.clone());
+    }
 }
 
 /// Awaits a metric query, and keeps running membership checks meanwhile. Otherwise a hanging source could delay the
@@ -102,7 +137,8 @@ fn explanation_of(acted: &Acted) -> Option<String> {
     let decision = decided.free.as_deref().unwrap_or(&decided.decision);
     match decision.change() {
         Some(_) => Some(explain::why(decision, decision.desired)),
-        // A limit that holds the count does not explain the write of an operation that has already begun.
+        // A metric or a limit that holds the count does not explain the write of an operation that has already begun.
+        None if explain::blocking(decision).is_some() => None,
         None => explain::reason(decision),
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Leave, Work};
+use autoscaler_core::{PartialCause, Quantity, Reading};
 use serde_json::json;
 
 use super::cluster::decisions::load;
@@ -49,6 +50,26 @@ async fn decision_names_the_value_that_began_the_leave_although_the_load_has_ret
     }
     let line = cluster.object()["status"]["decisions"][0].to_string();
     assert!(line.contains("3 -> 2: metric load: 50 per replica"), "{line}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_leader_does_not_explain_a_leave_with_a_metric_that_blocks_scaling_down() {
+    let mut cluster = TestCluster::new(3);
+    let committed = Work::Leave(Leave::Draining {
+        step: 1,
+        committed: true,
+    });
+    cluster.until(2, in_phase(committed)).await;
+    cluster.take_over();
+    let without_the_leaver = Reading::Partial {
+        value: Quantity::from_units(100),
+        cause: PartialCause::FewerSeries { now: 2, before: 3 },
+    };
+    for _ in 0..30 {
+        cluster.pass(Some(without_the_leaver.clone()), &mut Vec::new()).await;
+    }
+    let line = cluster.object()["status"]["decisions"][0].to_string();
+    assert!(line.contains("3 -> 2") && !line.contains("metric load"), "{line}");
 }
 
 #[tokio::test(start_paused = true)]
