@@ -4,6 +4,7 @@
 mod api_key;
 mod budget;
 mod committed;
+mod cycles;
 mod disturbed;
 mod elasticsearch;
 mod etcd;
@@ -27,6 +28,7 @@ mod rbac;
 mod rebalance;
 mod status;
 mod traps;
+mod unready_leaver;
 mod upgraded;
 mod vernemq;
 mod walk;

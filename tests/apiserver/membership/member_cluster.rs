@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use autoscaler_api::MembershipProfile;
 use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
@@ -11,7 +12,7 @@ use autoscaler_testkit::vernemq::{Broker, TEST};
 use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
-use kube::api::{Api, PostParams};
+use kube::api::{Api, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::shared::operator_binary;
@@ -40,19 +41,20 @@ impl MemberCluster {
 
     /// Starts a cluster without binding the role that membership operations need.
     pub(super) async fn without_permissions(name: &str, members: u32) -> Self {
-        let cluster = Self::brokers(name, members, |_| ()).await;
+        let cluster = Self::brokers(TestEnv::new(name).await, members, |_| ()).await;
         cluster.env.rights_are_missing();
         cluster
     }
 
     /// Starts a cluster whose StatefulSet options are changed by `customize`.
     pub(super) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
-        let cluster = Self::brokers(name, members, customize).await;
+        let cluster = Self::brokers(TestEnv::new(name).await, members, customize).await;
         cluster.grant_permissions().await;
         cluster
     }
 
-    async fn brokers(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
+    /// Starts simulated brokers in this environment, without binding a role.
+    pub(super) async fn brokers(env: TestEnv, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
         let program = operator_binary().with_file_name("vernemq-double");
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
@@ -62,7 +64,7 @@ impl MemberCluster {
             customize(&mut options);
             vernemq(&options, &program)
         };
-        let cluster = Box::pin(Self::start_with_set(name, members, "Delete", set)).await;
+        let cluster = Box::pin(Self::start_in(env, members, "Delete", set)).await;
         cluster.set_netsplits(0.0).await;
         cluster.wait_members(members).await;
         cluster
@@ -76,7 +78,15 @@ impl MemberCluster {
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
-        let env = TestEnv::new(name).await;
+        Box::pin(Self::start_in(TestEnv::new(name).await, members, when_scaled, set)).await
+    }
+
+    async fn start_in(
+        env: TestEnv,
+        members: u32,
+        when_scaled: &str,
+        set: impl Fn(&SetOptions<'_>, &Path) -> Value,
+    ) -> Self {
         let kubelet = Kubelet::start(env.plane, &env.namespace).await.unwrap();
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
@@ -121,6 +131,32 @@ impl MemberCluster {
         self.env.set_load(load).await;
         let more = format!("  membership: {{profileName: {profile}}}\n");
         self.env.autoscale("broker", "StatefulSet", "broker", &more).await;
+    }
+
+    /// Applies a merge patch to the spec of the profile that is named after the namespace.
+    pub(super) async fn edit_profile(&self, spec: Value) {
+        let profiles: Api<MembershipProfile> = Api::all(self.env.client.clone());
+        let patch = Patch::Merge(json!({"spec": spec}));
+        profiles
+            .patch(&self.env.namespace, &PatchParams::default(), &patch)
+            .await
+            .unwrap();
+    }
+
+    /// Sets how long the step `move` of that profile waits after the last client has moved.
+    pub(super) async fn set_move_wait(&self, seconds: u32) {
+        self.edit_profile(json!({"moveClients": {"waitSeconds": seconds}}))
+            .await;
+    }
+
+    /// Waits until the pod with this ordinal is not Ready.
+    pub(super) async fn wait_unready(&self, ordinal: u32) {
+        let name = format!("broker-{ordinal}");
+        eventually_slowly(&format!("{name} is unready"), TIMEOUT, || async {
+            let status = self.pods().get(&name).await.unwrap().status.unwrap();
+            !status.container_statuses.unwrap()[0].ready
+        })
+        .await;
     }
 
     /// Closes the `netsplit` gate by reporting a netsplit to Prometheus.

@@ -1,6 +1,7 @@
 //! `make test-vernemq VERNEMQ=DIR`: the built-in profile on the brokers of a real VerneMQ release.
 
 mod crowd;
+mod cycles;
 mod devices;
 mod paho;
 mod refill;
@@ -252,6 +253,25 @@ async fn m22_broker_joins_a_cluster_that_has_an_api_key() {
     let brokers = Brokers::start(1, "apikey").await;
     brokers.add_key().await;
     brokers.cluster.joins_with_the_key("vernemq", 2).await;
+    brokers.wait_members(2).await;
+}
+
+/// The guide's way to stay below `listener.max_connections`.
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn metric_of_connections_adds_a_broker_for_idle_clients() {
+    let brokers = Brokers::start_with(1, "noauth", Pods::WithExampleProbes).await;
+    let env = &brokers.cluster.env;
+    let ids = (0..200).map(|number| format!("device-{number}"));
+    let _clients = devices::Devices::new("device").start(brokers.address(0), ids).await;
+    let query = format!(
+        r#"sum(vernemq_total_active_connections{{namespace="{}"}})"#,
+        env.namespace
+    );
+    let connections = json!({"name": "connections", "prometheus": {"query": query}, "target": {"averageValue": 150}});
+    let spec = json!({"metrics": [brokers.publish_rate(4), connections], "membership": {"profileName": "vernemq"}});
+    let _operator = env.operator().await;
+    env.create(&env.beta("StatefulSet", "broker", spec)).await;
     brokers.wait_members(2).await;
 }
 

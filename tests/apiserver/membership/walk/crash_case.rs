@@ -12,8 +12,8 @@ use autoscaler_testkit::kubelet::sets::SetOptions;
 use autoscaler_testkit::recorder::{Call, Callee, Held, RecordedApi};
 use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::wait::eventually_slowly;
-use kube::api::{Api, Patch, PatchParams};
-use serde_json::{Value, json};
+use kube::api::Api;
+use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::super::member_cluster::{MemberCluster, TIMEOUT};
@@ -205,13 +205,7 @@ impl CrashCase {
 
     /// Applies a merge patch to the spec of this case's profile.
     pub(in super::super) async fn edit_profile(&self, spec: Value) {
-        let env = &self.cluster.env;
-        let profiles: Api<MembershipProfile> = Api::all(env.client.clone());
-        let patch = Patch::Merge(json!({"spec": spec}));
-        profiles
-            .patch(&env.namespace, &PatchParams::default(), &patch)
-            .await
-            .unwrap();
+        self.cluster.edit_profile(spec).await;
     }
 
     /// Returns whether this call has received its response, or its pod is gone.

@@ -1,0 +1,110 @@
+//! A leave under the example's readiness probe, which the leaving broker fails, for each kind of metric (M5).
+
+use std::time::Duration;
+
+use autoscaler_testkit::metrics_api::{Answer, Measured, PodUsage, Subject};
+use autoscaler_testkit::rights::Right;
+use autoscaler_testkit::vernemq::Broker;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::member_cluster::MemberCluster;
+use super::probes;
+use super::walk::crash_case::install_profile;
+use crate::test_env::{TestEnv, assert_contains};
+
+/// Sets the load of both brokers, in Prometheus and in the metrics APIs.
+async fn set_loads(env: &TestEnv, loads: [u32; 2]) {
+    let pods = [("broker-0", loads[0]), ("broker-1", loads[1])];
+    env.serve(move |asked| {
+        let usage = pods.map(|(pod, load)| PodUsage {
+            name: pod.to_owned(),
+            containers: vec![["vernemq".to_owned(), load.to_string(), load.to_string()]],
+            age: Duration::ZERO,
+        });
+        let values = pods.map(|(pod, load)| Measured {
+            name: pod.to_owned(),
+            quantity: load.to_string(),
+        });
+        if matches!(asked.subject, Subject::Usage { .. }) {
+            Answer::Usage(usage.into())
+        } else {
+            Answer::Values(values.into())
+        }
+    });
+    for (pod, load) in pods {
+        env.exporter.set(&format!("load{{pod=\"{pod}\"}}"), load.into());
+    }
+    let total = f64::from(loads[0] + loads[1]);
+    env.prometheus
+        .wait_for(&env.load(), |seen| (seen - total).abs() < 0.5)
+        .await;
+}
+
+fn query(aggregation: &str, target: &str) -> Value {
+    let query = format!("{aggregation}(load{{namespace='$NS'}})");
+    json!({"name": "load", "prometheus": {"query": query}, "target": {target: 100}})
+}
+
+fn per_pod() -> Value {
+    let mut metric = query("sum by (namespace, pod) ", "averageValue");
+    metric["prometheus"]["perPod"] = json!({});
+    metric
+}
+
+fn resource(name: &str) -> Value {
+    json!({"resource": {"name": name, "target": {"averageValue": 100}}})
+}
+
+/// The load returns on the leaver, which shows that its sample counts. CPU is the exception, because the HPA's rules
+/// ignore an unready pod in its first five minutes.
+#[rstest]
+#[case::total(query("sum", "averageValue"), [40, 90])]
+#[case::value(query("avg", "value"), [40, 90])]
+#[case::per_pod(per_pod(), [40, 90])]
+#[case::pods(json!({"pods": {"metric": {"name": "load"}, "target": {"averageValue": 100}}}), [40, 90])]
+#[case::cpu(resource("cpu"), [130, 0])]
+#[case::memory(resource("memory"), [40, 90])]
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m5_unready_leaver_is_kept_only_for_a_load_that_returns(#[case] metric: Value, #[case] returning: [u32; 2]) {
+    let env = if metric["prometheus"].is_object() {
+        TestEnv::new("unready").await
+    } else {
+        TestEnv::on_second_plane("unready-api").await
+    };
+    env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
+        .await;
+    let cluster = MemberCluster::brokers(env, 2, |options| options.probes = probes::example()).await;
+    let env = &cluster.env;
+    cluster.grant_permissions().await;
+    install_profile(&cluster, 15).await;
+    cluster.edit_profile(json!({"times": {"gossipSeconds": 30}})).await;
+    cluster.set_move_wait(240).await;
+    let leaver = Broker::at(cluster.kubelet.address(&env.namespace, "broker-1").unwrap().into());
+    leaver.connect("device").await.unwrap();
+    set_loads(env, [20, 20]).await;
+    let operator = env.operator().await;
+    let spec = json!({"metrics": [metric], "membership": {"profileName": env.namespace}});
+    env.create(&env.beta("StatefulSet", "broker", spec).replace("$NS", &env.namespace))
+        .await;
+
+    cluster.wait_unready(1).await;
+    set_loads(env, [40, 0]).await;
+    operator.wait_evaluations(5).await;
+    assert_contains(&env.status("broker").await.summary.unwrap(), "step move");
+
+    set_loads(env, returning).await;
+    cluster
+        .wait_result("fully undone: the metrics no longer call for it")
+        .await;
+    cluster.wait_members(2).await;
+
+    leaver.connect("device").await.unwrap();
+    cluster.set_move_wait(15).await;
+    set_loads(env, [20, 20]).await;
+    // An edit ends the backoff after the abort (M6).
+    env.edit("broker", json!({"spec": {"maxReplicas": 9}})).await;
+    cluster.wait_left(2).await;
+    cluster.wait_members(1).await;
+}
