@@ -99,7 +99,7 @@ impl Acted {
 /// that is due.
 pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Plan) -> Acted {
     match plan {
-        Plan::Follow(decided) => {
+        Plan::Follow(mut decided) => {
             let effect = match decided.decision.change() {
                 Some(change) if decided.seen.mode == Mode::Active => {
                     let attempt = attempt_for_decision(&decided, change);
@@ -108,6 +108,9 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
                 }
                 Some(_) | None => Effect::Held,
             };
+            if matches!(effect, Effect::Scaled { .. }) {
+                decided.seen.tool_ownership = None;
+            }
             Acted::Decided { decided, effect }
         }
         Plan::Blocked(blocked) => {

@@ -23,6 +23,7 @@ use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
+use crate::workload::scale_target::HAND_OVER;
 use status::ConditionChange;
 
 /// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
@@ -219,17 +220,36 @@ fn condition(condition: &Condition) -> ConditionGauge {
 /// Queues the events of an evaluation: replica changes, important condition changes and membership events.
 fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let mut events = events(&mut autoscaler.membership, changes);
-    let reset = acted.decided().and_then(status::reset);
-    events.extend(reset.map(|message| EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), message)));
+    if let Some(decided) = acted.decided()
+        && let Some(reset) = status::reset(decided)
+    {
+        let message = decided.seen.target.with_hand_over(reset);
+        events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), message));
+    }
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
     }
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
         events.extend(busy_pods_removed(acted));
+        events.extend(taken_over(acted));
     }
     events.extend(never_seen(autoscaler, acted));
     keep_events(context, autoscaler, events, acted.at());
+}
+
+/// Returns a warning event if a scale write has ended a tool's ownership of `spec.replicas` (R22).
+fn taken_over(acted: &Acted) -> Option<EventNote> {
+    let tool = acted.decided()?.seen.target.applied_by.as_ref()?;
+    let message = format!(
+        "the operator took spec.replicas over from {tool}, whose next apply will fail with a conflict or reset the \
+         replica count: {HAND_OVER}"
+    );
+    Some(EventNote::condition(
+        false,
+        reason::REPLICAS_TAKEN_OVER.to_owned(),
+        message,
+    ))
 }
 
 /// Returns a warning event if the target scales down although a query has had no series for hours. Such a query may be

@@ -3,8 +3,11 @@
 use std::fs;
 
 use acceptance::docs::{marked, spec_of};
+use rstest::rstest;
 use serde_json::{Value, json};
 
+use crate::busy_pods::workers::Workers;
+use crate::history::restart::later;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
@@ -23,27 +26,140 @@ async fn apply_as_argocd(env: &TestEnv, manifest: &str) {
     assert!(applied.success, "{applied:?}");
 }
 
+const REMEDY: [&str; 4] = ["argocd", "suspend", "one replica", "gitops.md"];
+
 #[tokio::test]
-async fn operator_does_not_scale_while_a_gitops_tool_applies_the_replica_count() {
+async fn r22_operator_does_not_scale_down_while_a_gitops_tool_applies_the_replica_count() {
     let env = TestEnv::new("applied").await;
-    env.set_load(500.0).await;
-    apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
+    env.set_load(200.0).await;
+    apply_as_argocd(&env, &manifest(&env, "  replicas: 4\n")).await;
     let mark = env.mark();
     let operator = env.operator().await;
-    env.autoscale("web", "Deployment", "web", "").await;
-    let summary = env.wait_summary("web", "Ready", "False", "Contended").await;
-    assert_mentions(&summary, &["argocd", "spec.replicas", "Deployment web"]);
+    env.autoscale("web", "Deployment", "web", "  mode: DryRun\n").await;
+    assert_mentions(&env.wait_summary("web", "Ready", "True", "DryRun").await, &REMEDY);
+    env.edit("web", json!({"spec": {"mode": "Active"}})).await;
+    assert_mentions(&env.wait_condition("web", "Ready", "False", "Contended").await, &REMEDY);
+    let summary = env
+        .wait_summary("web", "ScalingLimited", "True", "ScaleDownLimit")
+        .await;
+    assert_mentions(&summary, &["holding at 4", "argocd", "spec.replicas", "Deployment web"]);
+    env.edit("web", json!({"spec": {"maxReplicas": 3}})).await;
+    env.wait_summary_mentions("web", &["holding at 4", "maxReplicas"]).await;
     operator.wait_evaluations(3).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 2);
     assert_eq!(env.scale_writes_since(mark).await, []);
 
-    apply_as_argocd(&env, &manifest(&env, "")).await;
-    env.wait_wanted("Deployment", "web", 5).await;
+    env.scale_by_hand("Deployment", "web", 5).await;
+    env.wait_wanted("Deployment", "web", 2).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    // Applying the manifest again without `replicas` does not change the count.
+    // Applying the manifest without `replicas` does not change the count.
     apply_as_argocd(&env, &manifest(&env, "")).await;
-    env.wait_evaluations(2).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 5);
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
+}
+
+#[tokio::test]
+async fn r22_applied_count_rises_to_the_minimum_without_a_metric_and_a_warning_names_the_tool() {
+    let env = TestEnv::new("taken-over").await;
+    apply_as_argocd(&env, &manifest(&env, "  replicas: 1\n")).await;
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_condition("web", "Ready", "False", "Contended").await;
+    for minimum in [2, 3] {
+        env.edit("web", json!({"spec": {"minReplicas": minimum}})).await;
+        env.wait_wanted("Deployment", "web", minimum).await;
+    }
+    operator.wait_evaluations(2).await;
+    let events = env.events("web", "ReplicasTakenOver").await;
+    assert_eq!(events.len(), 1);
+    assert_eq!(events[0].type_.as_deref(), Some("Warning"));
+    assert_mentions(events[0].message.as_ref().unwrap(), &REMEDY);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_late_sync_is_corrected_and_constant_syncs_make_the_operator_back_off() {
+    let env = TestEnv::new("forced").await;
+    env.set_load(400.0).await;
+    let sync = async || {
+        let command = "apply --server-side --force-conflicts --field-manager=argocd -f -";
+        env.typed(command, &manifest(&env, "  replicas: 2\n")).await.unwrap();
+    };
+    sync().await;
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 4).await;
+    let operator = env
+        .restart_with_status(operator, "web", |status| {
+            status.history = status.history.as_deref().map(|history| later(history, -60_000));
+        })
+        .await;
+    operator.wait_evaluations(2).await;
+    // The first reset is late, so only the second and the third count as a fight.
+    for _ in 0..3 {
+        env.wait_wanted("Deployment", "web", 4).await;
+        sync().await;
+    }
+    let summary = env.wait_summary("web", "AbleToScale", "False", "Contended").await;
+    assert_mentions(&summary, &["argocd", "reverted", "one replica"]);
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
+    let resets = env.events("web", "ReplicasReset").await;
+    assert_eq!(resets.len(), 2);
+    assert_mentions(resets[0].message.as_ref().unwrap(), &REMEDY);
+}
+
+#[rstest]
+#[case::members(false, json!({}), json!({"membership": {"profileName": "etcd"}}))]
+#[case::owner_check_disabled(true, json!({}), json!({"ownerCheck": "Disabled"}))]
+#[case::external_class(true, json!({"serving.kserve.io/autoscalerClass": "external"}), json!({}))]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_applied_count_does_not_rise_with_members_or_a_controller(
+    #[case] has_controller: bool,
+    #[case] annotations: Value,
+    #[case] mut fields: Value,
+) {
+    let env = TestEnv::new("refused").await;
+    env.set_load(500.0).await;
+    let uid = env
+        .shell("kubectl create configmap owner -o jsonpath={.metadata.uid}")
+        .await;
+    let mut web: Value = serde_saphyr::from_str(&env.workload_manifest("StatefulSet", "web", 2)).unwrap();
+    web["metadata"]["annotations"] = annotations;
+    web["metadata"]["ownerReferences"] =
+        json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid, "controller": has_controller}]);
+    apply_as_argocd(&env, &web.to_string()).await;
+    let operator = env.operator().await;
+    fields["minReplicas"] = json!(3);
+    fields["metrics"] = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    assert_mentions(
+        &env.wait_summary("web", "AbleToScale", "False", "Contended").await,
+        &REMEDY,
+    );
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_applied_count_is_not_scaled_to_zero_and_gets_no_marks() {
+    let env = TestEnv::new("applied-idle").await;
+    apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
+    env.give_rights_to_pods().await;
+    let workers = Workers::from_workload(env, "Deployment", &[1, 0]).await;
+    let env = &workers.env;
+    let operator = env.operator().await;
+    workers.autoscale(0.0, 3600).await;
+    env.edit(
+        "web",
+        json!({"spec": {"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 0}}}),
+    )
+    .await;
+    env.wait_condition("web", "ScalingLimited", "True", "ScaleDownLimit")
+        .await;
+    operator.wait_evaluations(4).await;
+    assert_eq!(workers.costs().await.into_values().collect::<Vec<_>>(), [None, None]);
+    assert_eq!(env.status("web").await.asleep_since, None);
 }
 
 /// kubectl stands in for Flux, which passes `spec.patches` to Kustomize, and applies the result on the server.
@@ -69,12 +185,16 @@ async fn deployment_that_is_created_with_the_guides_flux_patch_scales_without_a_
 #[ignore = "slow: make test-extended"]
 async fn r22_gitops_tool_that_reapplies_the_current_replica_count_is_not_a_conflict() {
     let env = TestEnv::new("ignored").await;
-    env.set_load(300.0).await;
+    env.set_load(100.0).await;
     apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
     let _operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
     let message = env.wait_summary("web", "Ready", "False", "Contended").await;
-    assert_mentions(&message, &["argocd", "ignore", "one replica"]);
+    assert_mentions(&message, &REMEDY);
+    env.wait_condition("web", "ScalingLimited", "True", "ScaleDownLimit")
+        .await;
+    env.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 2);
     env.scale_by_hand("Deployment", "web", 3).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     for (load, replicas) in [(500.0, 5), (400.0, 4)] {

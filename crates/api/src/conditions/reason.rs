@@ -46,6 +46,8 @@ pub const BUSY_PODS_REMOVED: &str = "BusyPodsRemoved";
 
 /// The event reason for a replica count that a deployment tool has overwritten.
 pub const REPLICAS_RESET: &str = "ReplicasReset";
+/// The event reason for a scale-up that has ended a deployment tool's ownership of the replica count.
+pub const REPLICAS_TAKEN_OVER: &str = "ReplicasTakenOver";
 /// The event reason for an annotation that the operator cannot parse.
 pub const INVALID_ANNOTATION: &str = "InvalidAnnotation";
 
@@ -123,6 +125,10 @@ pub const EVENTS: &[(&str, &str)] = &[
     (
         BUSY_PODS_REMOVED,
         "A scale-down may remove the busy pods that the message names. Warning: the longest wait is over. Normal: maxWaitSeconds is 0.",
+    ),
+    (
+        REPLICAS_TAKEN_OVER,
+        "A scale-up has ended a tool's ownership of spec.replicas. The tool's next apply will fail or reset the count. Always a Warning.",
     ),
     (
         REPLICAS_RESET,
@@ -248,7 +254,8 @@ reasons! {
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \
          target never scales up.";
-    /// The policies of behavior.scaleDown do not allow a further scale-down now.
+    /// The policies of behavior.scaleDown do not allow a further scale-down now, or a tool owns the replicas field (see
+    /// Contended).
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
          the target never scales down.";
@@ -322,11 +329,12 @@ reasons! {
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
         "Delete the autoscaler, and apply it again with the owner in scaleTargetRef. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
-    /// Another writer sets the replicas of the target. The message names that writer. The operator does not scale while
-    /// a tool applies manifests that contain the replicas field. If a writer keeps undoing the operator's changes
+    /// Another writer sets the replicas of the target. The message names that writer. While a tool is the sole owner of
+    /// the replicas field, the operator only scales up; with spec.membership, or if a controller owns the target, it
+    /// does not scale. If a writer keeps undoing the operator's changes
     /// within 30 seconds plus one interval, the operator stops scaling for ten minutes, except to restore minReplicas.
     CONTENDED = "Contended", CANNOT_ACT,
-        "Hand the replicas field over to the operator, as docs/guide/gitops.md describes. If you only remove the field from a manifest, the target can fall to 1 replica.";
+        "Suspend any automatic sync, add one replica by hand, and then remove the field from the manifest. docs/guide/gitops.md has the steps for each tool. If you only remove the field, the target can fall to 1 replica.";
     /// The operator lacks an RBAC permission that it needs. The message names the permission.
     FORBIDDEN = "Forbidden",
         &[(Ready, False), (ScalingActive, False), (AbleToScale, False), (MembershipHealthy, False)],

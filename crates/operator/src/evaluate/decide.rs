@@ -26,6 +26,8 @@ pub(crate) struct Decided {
     /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
     /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
+    /// Whether a scale-down is due, but blocked because a tool owns `spec.replicas` (R22).
+    pub is_held_for_tool: bool,
     /// The inputs of the decision.
     pub seen: Box<Seen>,
 }
@@ -42,7 +44,7 @@ impl Decided {
         inputs.queue = seen.spec.queue.as_deref().copied();
         seen.details.cap = autoscaler.memory.cap;
         seen.missing_forecasts.clear();
-        let decision = inputs.decide(&mut seen.details, |metric, reading| {
+        let mut decision = inputs.decide(&mut seen.details, |metric, reading| {
             let forecast = autoscaler.forecasts.forecast(metric, reading, now)?;
             if let Err(why) = &forecast {
                 seen.missing_forecasts.push((metric.name.clone(), why.clone()));
@@ -57,7 +59,21 @@ impl Decided {
             let forecast = |metric: &MetricPolicy, _: &Reading| seen.details.forecasts.get(&metric.name).copied();
             Box::new(inputs.decide(&mut seen.details.clone(), forecast))
         });
-        Self { decision, free, seen }
+        // Unlike the core's locks, this also holds a count above `maxReplicas`, which the tool would only restore.
+        let is_scale_down = decision.desired < decision.current || decision.trail.removal.is_some();
+        let is_held_for_tool = is_scale_down && seen.mode == Mode::Active && seen.tool_ownership.is_some();
+        if is_held_for_tool {
+            decision.desired = decision.current;
+            decision.next_change = None;
+            decision.trail.limits.clear();
+            decision.trail.removal = None;
+        }
+        Self {
+            decision,
+            free,
+            is_held_for_tool,
+            seen,
+        }
     }
 
     /// Returns whether the decision would change the replicas based on readings that have not been probed.

@@ -31,7 +31,7 @@ use crate::workload::scale_target::{KindError, TargetError, TargetView, last_pro
 use crate::workload::shortage::{self, Subject};
 
 pub(super) use sole_writer::contended;
-use sole_writer::sole_writer;
+use sole_writer::{sole_writer, tool_ownership};
 
 /// The inputs of [`observe`].
 pub(crate) struct Input<'a> {
@@ -97,6 +97,8 @@ pub(crate) struct Seen {
     /// The message about a conflicting autoscaler, if there is one. The metrics are then read only to report those that
     /// are unusable, before the user deletes the other autoscaler.
     pub conflict: Option<String>,
+    /// The message about a tool that is the sole owner of `spec.replicas`, until a write ends that ownership (R22).
+    pub tool_ownership: Option<String>,
     /// The time of the observation.
     pub now: Timestamp,
 }
@@ -280,6 +282,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         history: needs_history.then(|| Box::new(memory.history.clone())),
         readiness_loss: memory.readiness_loss.clone(),
         sources: memory.sources.clone(),
+        tool_ownership: tool_ownership(input, &target),
         target,
         reference,
         namespace,

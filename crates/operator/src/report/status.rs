@@ -225,6 +225,7 @@ pub(crate) fn summary(decided: &Decided) -> String {
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
+    let notes = decided.seen.tool_ownership.iter().chain(notes);
     let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
     parts.join("; ")
 }

@@ -10,7 +10,7 @@ use super::{Input, Obstacle};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
 use crate::workload::conflicts::{Conflict, Writer};
-use crate::workload::scale_target::TargetView;
+use crate::workload::scale_target::{HAND_OVER, TargetView};
 
 /// Fails if another writer controls the target's replicas. If another autoscaler only enforces its minimum and maximum,
 /// narrows the bounds in `spec` to fit within them.
@@ -24,7 +24,7 @@ pub(super) async fn sole_writer(
     let reference = &input.parsed().scale_target_ref;
     let conflict = input.context.conflicts.check(&input.snapshot.namespace, &me).await;
     let checked = check_conflict(conflict, reference).and_then(|kept| {
-        check_unmanaged(reference, target, spec)?;
+        check_unmanaged(input, target, spec)?;
         kept.iter()
             .try_for_each(|(other, bounds)| keep_within(other, *bounds, spec))
     });
@@ -114,12 +114,9 @@ fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec) -> Resul
     Ok(())
 }
 
-/// Fails if a controller or a tool manages the target's replicas, or if the target is being deleted.
-fn check_unmanaged(
-    ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
-    target: &TargetView,
-    spec: &CompiledSpec,
-) -> Result<(), Obstacle> {
+/// Fails if the operator must leave the replicas to a controller or a tool, or if the target is being deleted.
+fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) -> Result<(), Obstacle> {
+    let ScaleTargetRef { kind, name, .. } = &input.parsed().scale_target_ref;
     let (reason, message) = if !spec.ignores_owner
         && let Some(owner) = &target.owner
     {
@@ -132,16 +129,34 @@ fn check_unmanaged(
         (reason::TARGET_MANAGED, message)
     } else if target.terminating {
         (reason::TARGET_TERMINATING, format!("{kind} {name} is being deleted"))
-    } else if let Some(manager) = &target.applied_by {
-        let message = format!(
-            "{manager} applies spec.replicas of {kind} {name} and would revert any change: remove replicas from the manifest that \
-             it applies; or, if it is configured to ignore the field, add one replica by hand"
-        );
+    } else if !may_take_over(input, target)
+        && let Some(message) = tool_ownership(input, target)
+    {
         (reason::CONTENDED, message)
     } else {
         return Ok(());
     };
     Err(Obstacle::new(reason, message))
+}
+
+/// Returns whether a scale-up may take `spec.replicas` from the tool that applies it. A controller would revert that at
+/// once, and a tool's next apply could remove the new members without a drain.
+fn may_take_over(input: &Input<'_>, target: &TargetView) -> bool {
+    !input.has_members && !target.has_controller
+}
+
+/// Returns the consequence and the remedy if a tool is the sole owner of `spec.replicas`.
+pub(super) fn tool_ownership(input: &Input<'_>, target: &TargetView) -> Option<String> {
+    let tool = target.applied_by.as_ref()?;
+    let ScaleTargetRef { kind, name, .. } = &input.parsed().scale_target_ref;
+    let consequence = if may_take_over(input, target) {
+        "only scales it up"
+    } else {
+        "does not scale it"
+    };
+    Some(format!(
+        "{tool} applies spec.replicas of {kind} {name}, so an active autoscaler {consequence}: {HAND_OVER}"
+    ))
 }
 
 /// Returns a message if another writer keeps reverting the replica count (R22). Also returns when the operator will
@@ -163,7 +178,7 @@ pub(in crate::evaluate) fn contended(
     if target.last_set_by.is_some() {
         memory.contender.clone_from(&target.last_set_by);
     }
-    let contended = explain::contended(contention, memory.contender.as_deref());
+    let contended = target.with_hand_over(explain::contended(contention, memory.contender.as_deref()));
     let message = match restoration {
         Some(due) => format!("{contended}; {}", explain::restoration(due)),
         None => contended,

@@ -182,6 +182,11 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
 }
 
 fn ready(decided: &Decided) -> Finding {
+    if decided.seen.mode == Mode::Active
+        && let Some(message) = &decided.seen.tool_ownership
+    {
+        return (Status::False, reason::CONTENDED, message.clone());
+    }
     let decision = &decided.decision;
     let working = |reason, message: &str| (Status::True, reason, message.to_owned());
     let unless_suspicious = |reason, message| {
@@ -392,11 +397,16 @@ fn rescaled(stored: &[Condition]) -> Option<String> {
 }
 
 /// Busy pods come first, because they are the last limit. A cap is always reported, because it hides the real demand.
-fn scaling_limited(Decided { decision, .. }: &Decided) -> Finding {
+fn scaling_limited(decided: &Decided) -> Finding {
+    let decision = &decided.decision;
     let delay = decision.trail.removal.as_ref().and_then(|removal| removal.delay);
     let (status, reason, message) = match delay.zip(explain::pod_delay(decision)) {
         Some((Delay::Marking | Delay::PreviousStep, why)) => (Status::True, reason::SELECTING_PODS, why),
         Some((_, why)) => (Status::True, reason::WAITING_FOR_BUSY_PODS, why),
+        None if decided.is_held_for_tool => {
+            let why = "a tool owns spec.replicas, so scaling down is blocked; see the Ready condition";
+            (Status::True, reason::SCALE_DOWN_LIMIT, why.to_owned())
+        }
         None => other_limit(decision),
     };
     match explain::cap(decision) {

@@ -74,11 +74,15 @@ impl TargetApi<'_> {
             resource_version,
         } = &outcome
         {
-            let view = TargetView {
+            let mut view = TargetView {
                 replicas: Some(*replicas),
                 resource_version: resource_version.clone(),
                 ..decided_on.clone()
             };
+            // A changed field belongs to its last writer.
+            if view.replicas != decided_on.replicas {
+                view.applied_by = None;
+            }
             self.kind.update_cache(self.namespace, self.name, &view);
         }
         Ok(outcome)

@@ -9,7 +9,7 @@ use kube::core::{DynamicObject, Selector};
 use serde_json::Value;
 
 use super::rollout::rolls;
-use super::writers::{Owner, applied_by, last_set_by, writes_workload};
+use super::writers::{HAND_OVER, Owner, applied_by, last_set_by, writes_workload};
 
 /// The default `progressDeadlineSeconds` of a Deployment. It is also used for StatefulSets, which have no such field.
 const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
@@ -43,6 +43,8 @@ pub(crate) struct TargetView {
     pub first_ordinal: u32,
     /// The controller that owns the target and sets its replicas.
     pub owner: Option<Owner>,
+    /// Whether the target has an owner reference to a controller, even to one that does not set its replicas.
+    pub has_controller: bool,
     /// The field manager that sets `spec.replicas` with server-side apply, if it is the field's only owner. This is
     /// typically a GitOps tool, which would revert any scaling.
     pub applied_by: Option<String>,
@@ -96,6 +98,15 @@ impl TargetView {
         }
     }
 
+    /// Appends [`HAND_OVER`] to a message about another writer, if that writer is the sole owner of `spec.replicas`.
+    pub(crate) fn with_hand_over(&self, message: String) -> String {
+        if self.applied_by.is_some() {
+            format!("{message}; {HAND_OVER}")
+        } else {
+            message
+        }
+    }
+
     /// Extracts the view from an object. Returns `None` only if the UID or `resourceVersion` is missing, which does not
     /// happen with a real API server.
     pub(crate) fn from_object(object: &DynamicObject, shape: Shape) -> Option<Self> {
@@ -119,6 +130,11 @@ impl TargetView {
             has_old_replica_set: shape == Shape::Deployment && has_outdated_pods(&object.data),
             first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
             owner: Owner::from_metadata(metadata),
+            has_controller: metadata
+                .owner_references
+                .iter()
+                .flatten()
+                .any(|it| it.controller == Some(true)),
             applied_by: applied_by(managers),
             last_set_by: last_set_by(managers).and_then(|entry| entry.manager.clone()),
             is_set_with_workload: last_set_by(managers).is_some_and(writes_workload),

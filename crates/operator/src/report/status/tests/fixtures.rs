@@ -37,6 +37,7 @@ pub(super) fn target() -> TargetView {
         has_old_replica_set: false,
         first_ordinal: 0,
         owner: None,
+        has_controller: false,
         applied_by: None,
         last_set_by: Some("kubectl".to_owned()),
         is_set_with_workload: false,
@@ -93,6 +94,7 @@ pub(super) fn decided_at<const N: usize>(
         missing_forecasts: Vec::new(),
         cap_reading: None,
         conflict: None,
+        tool_ownership: None,
         owned_pods: std::collections::HashMap::new(),
         history: None,
         readiness_loss: autoscaler.memory.readiness_loss.clone(),
@@ -110,6 +112,7 @@ pub(super) fn decided_at<const N: usize>(
     Box::new(Decided {
         decision,
         free: None,
+        is_held_for_tool: false,
         seen: Box::new(seen),
     })
 }
