@@ -56,6 +56,7 @@ async fn r38_guides_override_gives_replicas_under_a_scheduled_maximum_until_it_e
         &[PAUSED_UNTIL],
     );
     assert_eq!(env.replicas("Deployment", "web").await, 2);
+    assert_eq!(env.status("web").await.current_replicas, None);
 
     // The interval is an hour, so only the end of the pause can cause the evaluation that scales down.
     let until = Timestamp::now() + SignedDuration::from_secs(5);

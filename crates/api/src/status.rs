@@ -92,7 +92,7 @@ pub struct MetricAutoscalerStatus {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub current_metrics: Vec<MetricStatus>,
 
-    /// The replica count in the spec of the target when the operator last read it.
+    /// The replica count in the spec of the target when the operator last read it. Absent while the mode is Paused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current_replicas: Option<i32>,
 

@@ -192,8 +192,8 @@ fn blocked_summary(blocked: &Blocked, effect: &Effect) -> String {
     }
 }
 
-/// Builds the status when no decision is possible. Keeps the last replica count and past decisions, and clears the
-/// metrics.
+/// Builds the status when no decision is possible. Keeps past decisions, and clears the metrics. A paused autoscaler
+/// does not read its target, so its replica count is cleared too.
 fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
     let mut status = MetricAutoscalerStatus {
         current_metrics: Vec::new(),
@@ -214,6 +214,8 @@ fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked, effect: &E
     }
     if let Some(replicas) = replicas {
         status.current_replicas = Some(replicas.as_i32());
+    } else if blocked.reason == reason::PAUSED {
+        status.current_replicas = None;
     }
     status
 }
