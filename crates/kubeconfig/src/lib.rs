@@ -15,7 +15,10 @@ use kube::config::{ExecAuthCluster, Kubeconfig, KubeconfigError};
 pub fn read_listed(list: &OsStr) -> Result<Option<Kubeconfig>, KubeconfigError> {
     let mut merged: Option<Kubeconfig> = None;
     for path in env::split_paths(list).filter(|path| path.exists()) {
-        merged = Some(merged.unwrap_or_default().merge(Kubeconfig::read_from(path)?)?);
+        let mut file = Kubeconfig::read_from(path)?;
+        // kubectl writes an unset context as "", which must not hide the context of a later file.
+        file.current_context.take_if(|name| name.is_empty());
+        merged = Some(merged.unwrap_or_default().merge(file)?);
     }
     Ok(merged)
 }

@@ -29,7 +29,11 @@ async fn logged_command(operator: &Operator, word: &str, count: usize) -> String
 async fn operator_on_an_empty_cluster_logs_the_commands_that_make_it_ready() {
     let plane = ControlPlane::start(PlaneOptions::default()).await.unwrap();
     let [absent, empty, log] = ["absent", "empty", "operator.log"].map(|name| plane.directory().join(name));
-    fs::write(&empty, "apiVersion: v1\nkind: Config\n").unwrap();
+    fs::write(
+        &empty,
+        "apiVersion: v1\nkind: Config\ncurrent-context: \"\"\nclusters: null\n",
+    )
+    .unwrap();
     let files = std::env::join_paths([absent, empty, plane.kubeconfig_path()]).unwrap();
     let spec = ProcessSpec::new("operator", operator_binary(), log)
         .env("KUBECONFIG", files.to_str().unwrap())
