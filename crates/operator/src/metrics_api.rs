@@ -29,6 +29,7 @@ use self::metric::{Api, escaped, query};
 use self::metric_list::MetricList;
 use crate::api_server::client::RESPONSE_HEADER_TIMEOUT;
 use crate::api_server::guard::ApiGuard;
+use crate::api_server::resources::resolves_to;
 use crate::workload::pods::TargetPod;
 
 /// The maximum number of concurrent requests to each API. The limits are separate, so that a hanging API does not block
@@ -243,7 +244,9 @@ impl MetricsApi {
                     Err(error) if error.is_unknown_kind() => Vec::new(),
                     Err(error) => return Err(Failure::of(FailureClass::Unreachable).because(error.to_string())),
                 };
-                let found = found.into_iter().find(|(resource, _)| resource.kind == kind);
+                let found = found
+                    .into_iter()
+                    .find(|(resource, _)| resolves_to(&kind, &resource.kind));
                 let (resource, _) = found.ok_or_else(|| failure::no_kind(&kind))?;
                 Ok(format!("{}.{group}", resource.plural).trim_end_matches('.').to_owned())
             },
@@ -257,7 +260,7 @@ fn group(object: &ObjectReference) -> &str {
 }
 
 fn is_namespace(object: &ObjectReference) -> bool {
-    group(object).is_empty() && object.kind == "Namespace"
+    group(object).is_empty() && resolves_to(&object.kind, "Namespace")
 }
 
 fn within(age: Duration) -> Sharing {

@@ -89,3 +89,16 @@ async fn r26_external_metric_is_found_under_its_exact_or_lowercase_name(#[case] 
     });
     scales_to_four(&env, &[], json!({"metrics": external("Queue_Depth")})).await;
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r26_described_kind_may_be_in_lower_case() {
+    let env = TestEnv::with_metrics_apis("described").await;
+    env.serve(|asked| match &asked.subject {
+        Subject::Object { resource, .. } if resource == "statefulsets.apps" => Answer::value("40"),
+        _ => Answer::Failure(StatusCode::INTERNAL_SERVER_ERROR),
+    });
+    let described = json!({"apiVersion": "apps/v1", "kind": "statefulset", "name": "web"});
+    let object = json!({"describedObject": described, "metric": {"name": "hits"}, "target": {"averageValue": 10}});
+    scales_to_four(&env, &[], json!({"metrics": [{"object": object}]})).await;
+}

@@ -225,3 +225,16 @@ async fn r22_paused_scaled_object_does_not_conflict() {
     env.plane.apply(&rival(&env, "ScaledObject")).await.unwrap();
     env.wait_condition("web", "Ready", "False", "TargetConflict").await;
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_hpa_that_cannot_resolve_its_kind_is_not_a_conflict() {
+    let env = TestEnv::new("mixed-case").await;
+    env.set_load(300.0).await;
+    env.workload("StatefulSet", "web", 1).await;
+    env.create(&rival(&env, "HorizontalPodAutoscaler").replace("Deployment", "Statefulset"))
+        .await;
+    let _operator = env.operator().await;
+    env.autoscale("web", "StatefulSet", "web", "").await;
+    env.wait_wanted("StatefulSet", "web", 3).await;
+}

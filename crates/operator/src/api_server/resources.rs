@@ -12,6 +12,11 @@ pub(crate) fn dynamic(client: &Client, resource: &ApiResource, namespace: Option
     }
 }
 
+/// Returns whether client-go, and so an HPA or KEDA, resolves `written` to `kind`: exactly, or all in lower case.
+pub(crate) fn resolves_to(written: &str, kind: &str) -> bool {
+    written == kind || written == kind.to_ascii_lowercase()
+}
+
 /// Returns the API for reading autoscalers. It uses the storage version, because every release of the CRD serves that
 /// version and it has all fields. Objects are untyped, so that the watch also delivers an autoscaler that cannot be
 /// parsed (R23).

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::api_server::cache::{Cache, Listing, WatchFailure};
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::rbac::MissingPermission;
-use crate::api_server::resources::dynamic;
+use crate::api_server::resources::{dynamic, resolves_to};
 use crate::api_server::snapshot::Snapshot;
 use claim::Claim;
 
@@ -54,7 +54,7 @@ impl TargetKey {
     /// Returns whether an HPA or KEDA with this key scales `target`. They accept `kind: deployment`. A MetricAutoscaler
     /// does not, so it must not block another one with such a key.
     fn matches(&self, target: &Self) -> bool {
-        self.name == target.name && self.group == target.group && self.kind.eq_ignore_ascii_case(&target.kind)
+        self.name == target.name && self.group == target.group && resolves_to(&self.kind, &target.kind)
     }
 
     fn new(api_version: &str, kind: &str, name: &str) -> Self {
