@@ -50,6 +50,13 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
         Some(behavior) => behavior.clone(),
         None => uncapitalized(annotation(hpa, "behavior")?),
     };
+    // An HPA removes its last replica when the window ends, whereas the operator waits at least 300 s by default.
+    let window = draft.spec()["behavior"]["scaleDown"]["stabilizationWindowSeconds"].as_u64();
+    if spec["minReplicas"] == 0
+        && let Some(seconds @ 0..300) = window
+    {
+        draft.spec()["cooldown"] = json!({"scaleToZeroSeconds": seconds});
+    }
     let known = [
         "scaleTargetRef",
         "minReplicas",

@@ -64,6 +64,20 @@ fn v1_and_v2beta1_metrics_are_converted_to_v2(#[case] old: &str, #[case] metric:
     );
 }
 
+#[rstest]
+#[case(0, "0", json!({"scaleToZeroSeconds": 0}))]
+#[case(0, "60", json!({"scaleToZeroSeconds": 60}))]
+#[case(0, "300", Value::Null)]
+#[case(0, "null", Value::Null)]
+#[case(1, "60", Value::Null)]
+fn hpa_that_scales_to_zero_keeps_its_short_window(#[case] min: u32, #[case] window: &str, #[case] cooldown: Value) {
+    let spec = spec_of(&hpa(&format!(
+        "minReplicas: {min}, behavior: {{scaleDown: {{stabilizationWindowSeconds: {window}}}}}, \
+         metrics: [{{external: {{metric: {{name: q}}, target: {{value: 3}}}}}}]"
+    )));
+    assert_eq!(spec["cooldown"], cooldown);
+}
+
 #[test]
 fn v1_metrics_and_behavior_are_read_from_annotations() {
     let annotations = json!({
