@@ -7,6 +7,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: metric-autoscaler
+  annotations:
+    # The control plane can recreate a deleted role while its parts are deleted, and Helm refuses to install over that
+    # copy. Without its binding, the kept role grants nothing.
+    helm.sh/resource-policy: keep
 aggregationRule:
   clusterRoleSelectors:
   - matchLabels:

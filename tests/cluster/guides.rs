@@ -233,10 +233,14 @@ fn beside_the_nodes(port: u16) -> SocketAddr {
     (PROGRAM_ADDRESS.parse::<Ipv4Addr>().unwrap(), port).into()
 }
 
-/// Checks that an uninstall keeps the CRDs, autoscalers and Secrets, and nothing else.
+/// Checks that an uninstall keeps the CRDs, autoscalers, Secrets and the aggregated role, and nothing else.
 async fn uninstall(ns: &TestNamespace) {
     follow(ns, &marked("uninstall-helm")).await;
-    let stays = left(ns).await;
+    let mut stays = left(ns).await;
+    assert_eq!(
+        stays.remove(0),
+        "clusterrole.rbac.authorization.k8s.io/metric-autoscaler"
+    );
     assert!(
         stays.len() == 2 && stays.iter().all(|name| name.starts_with("customresourcedefinition")),
         "{stays:?}"

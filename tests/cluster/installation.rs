@@ -121,7 +121,8 @@ impl Installation {
     ///
     /// The default way to wait, in Helm 4.2, may stop before its watches have listed anything, and then fails on what is still there.
     pub(crate) async fn uninstall_chart(&self) {
-        let command = "helm uninstall metric-autoscaler -n metric-autoscaler --wait=legacy --cascade foreground";
+        let command = "helm uninstall metric-autoscaler -n metric-autoscaler --wait=legacy --cascade foreground
+            kubectl delete clusterrole metric-autoscaler --ignore-not-found";
         self.reader.run(command).await;
     }
 

@@ -4,11 +4,12 @@ use std::fs;
 
 use acceptance::docs::marked;
 use autoscaler_testkit::fault_proxy::Fault;
+use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::{counts_until, on_own_plane};
 use crate::shared::repository;
-use crate::test_env::assert_mentions;
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 #[tokio::test]
 #[ignore = "needs its own network: make test-integrations"]
@@ -137,5 +138,74 @@ async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa()
         env.shell("kubectl get deployment web -o jsonpath='{..image} {.spec.replicas}'")
             .await,
         "newer 5"
+    );
+}
+
+/// Returns an environment without the operator's CRDs and roles, in whose directory the manual's commands work.
+async fn before_installation(name: &str) -> TestEnv {
+    let env = on_own_plane(name).await;
+    env.shell(&format!("cp -R '{}'/{{config,crds}} .", repository().display()))
+        .await;
+    env.shell(
+        "kubectl delete clusterrole metric-autoscaler
+        kubectl delete -f crds
+        kubectl delete clusterrole -l metricautoscaler.dev/aggregate-to-operator",
+    )
+    .await;
+    env
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn chart_installs_over_applied_crds_and_again_after_each_of_ten_uninstalls() {
+    let env = before_installation("reinstall").await;
+    let install = marked("install-helm")[0].replace(" --wait", "");
+    let uninstall = marked("uninstall-helm").remove(0);
+    let wait_permitted = async |expected: &str| {
+        let ask = "kubectl auth can-i list mas --as=system:serviceaccount:metric-autoscaler:metric-autoscaler || true";
+        eventually(ask, DEADLINE, || async { env.shell(ask).await.trim() == expected }).await;
+    };
+    env.shell(&format!("kubectl apply --server-side -f crds; {install}"))
+        .await;
+    for _ in 0..10 {
+        env.shell(&format!("{uninstall}\n{install}")).await;
+        wait_permitted("yes").await;
+    }
+    env.shell(&uninstall).await;
+    wait_permitted("no").await;
+
+    let renamed = "helm install other config/chart -n metric-autoscaler";
+    assert_mentions(&env.shell(&format!("! {renamed} 2>&1")).await, &["cannot be imported"]);
+    env.shell(&format!(
+        "{renamed} --take-ownership; helm uninstall other -n metric-autoscaler"
+    ))
+    .await;
+    env.shell(&marked("uninstall-crds")[0]).await;
+    assert_eq!(
+        env.shell("kubectl get clusterrole metric-autoscaler --ignore-not-found")
+            .await,
+        ""
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn upgrade_after_the_switch_from_kubectl_succeeds_with_force_conflicts() {
+    let env = before_installation("from-kubectl").await;
+    env.shell(&marked("readme-install")[0]).await;
+    env.shell(&marked("kubectl-to-helm")[0]).await;
+    let upgrade = marked("upgrade-helm").remove(0);
+    let upgrade = format!(
+        "{} --set image.tag=newer,prometheus.url=http://other",
+        upgrade.trim_end()
+    );
+    assert_mentions(&env.shell(&format!("! ({upgrade}) 2>&1")).await, &["conflict"]);
+    env.shell(&format!("{upgrade} --force-conflicts")).await;
+    let deployment = env
+        .shell("kubectl -n metric-autoscaler get deployment metric-autoscaler -o json")
+        .await;
+    assert!(
+        deployment.contains(":newer") && deployment.contains("http://other"),
+        "{deployment}"
     );
 }

@@ -158,7 +158,10 @@ fn require_amounts(item: &mut Value) {
     }
     // Allow a `value` of 0, because an exported HPA can have `value: "0"` next to `averageValue`.
     let value = &mut item["properties"]["object"]["properties"]["target"]["properties"]["value"];
-    value["exclusiveMinimum"] = json!(false);
+    value
+        .as_object_mut()
+        .expect("a schema is an object")
+        .shift_remove("exclusiveMinimum");
     value["pattern"] = json!(format!("^0$|{}", value["pattern"].as_str().unwrap_or_default()));
 }
 

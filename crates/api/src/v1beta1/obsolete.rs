@@ -103,6 +103,13 @@ pub(super) fn reject(spec: &mut Value) {
             // helpful message.
             let required = object["required"].as_array_mut().expect("a source has required fields");
             required.retain(|field| ["name", "container"].iter().any(|kept| field == kept));
+            // The API server drops an empty list, so a second server-side apply of the same CRD would conflict.
+            if required.is_empty() {
+                object
+                    .as_object_mut()
+                    .expect("a schema is an object")
+                    .shift_remove("required");
+            }
         }
         let fields = read.iter().copied().chain(untyped.iter().map(|name| (*name, "any")));
         for (name, kind) in fields {
