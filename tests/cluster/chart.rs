@@ -27,6 +27,14 @@ fn render(values: &str) -> Result<Vec<Value>, String> {
     Ok(serde_saphyr::from_multiple(&String::from_utf8(output.stdout).unwrap()).unwrap())
 }
 
+/// The values of the optional features, which the guides give in their text.
+pub(crate) const FEATURE_VALUES: [&str; 4] = [
+    "strict: {enabled: true}",
+    "busyPods: {namespaces: [default]}",
+    "members: {namespaces: [messaging]}",
+    "otherKinds: [{group: example.com, resource: brokers}]",
+];
+
 fn only(kind: &str, values: &str) -> Value {
     render(values)
         .unwrap()
@@ -40,9 +48,14 @@ fn only(kind: &str, values: &str) -> Value {
 fn every_documented_value_changes_the_rendered_chart() {
     let plain = render("").unwrap();
     let blocks = [marked("values-rendered"), marked("values-applied")].concat();
-    assert!(blocks.len() > 20);
-    for values in blocks {
-        assert!(render(&values).unwrap() != plain, "{values}");
+    assert!(blocks.len() > 13);
+    let others = [
+        "namespaced: true",
+        "image: {repository: registry.example.com/metric-autoscaler, pullSecrets: [registry-login]}",
+        "env: {MAX_MODE: dryrun}",
+    ];
+    for values in blocks.iter().map(String::as_str).chain(FEATURE_VALUES).chain(others) {
+        assert!(render(values).unwrap() != plain, "{values}");
     }
 }
 

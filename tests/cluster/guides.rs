@@ -167,6 +167,7 @@ async fn apply_documented_values(ns: &TestNamespace) {
     let https = "prometheus: {url: 'https://prometheus.example.com'}".to_owned();
     let files = marked("values-applied")
         .into_iter()
+        .chain(crate::chart::FEATURE_VALUES.map(str::to_owned))
         .chain([marked("values-members").concat(), https]);
     ns.installation.set_values(files).await;
 
