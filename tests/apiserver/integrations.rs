@@ -5,6 +5,7 @@
 
 mod delivery;
 mod helm;
+mod helm_create;
 mod keda;
 
 use autoscaler_core::ChangeCause;
