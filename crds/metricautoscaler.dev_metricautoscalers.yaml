@@ -812,7 +812,9 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               currentReplicas:
-                description: The replica count in the spec of the target when the operator last read it.
+                description: >-
+                  The replica count in the spec of the target when the operator last read it.
+                  Absent while the mode is Paused.
                 format: int32
                 type: integer
               decisions:
@@ -1484,7 +1486,6 @@ spec:
 
                         Example: `{metric: {name: queue-length, selector: {matchLabels: {queue: orders}}}, target: {averageValue: 30}}`
                       type: object
-                      required: []
                       properties:
                         metric:
                           description: The metric's name and selector.
@@ -1631,7 +1632,6 @@ spec:
                         A metric of one other object, such as an Ingress, from an adapter of the custom
                         metrics API.
                       type: object
-                      required: []
                       properties:
                         describedObject:
                           description: The object that the metric describes, in the same namespace.
@@ -1737,7 +1737,6 @@ spec:
                               - Value
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
-                              exclusiveMinimum: false
                               maxLength: 32
                               minimum: 0
                               pattern: >-
@@ -1811,7 +1810,6 @@ spec:
 
                         Example: `{metric: {name: requests-per-second}, target: {averageValue: 100}}`
                       type: object
-                      required: []
                       properties:
                         metric:
                           description: The metric's name and selector.
@@ -2732,7 +2730,9 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               currentReplicas:
-                description: The replica count in the spec of the target when the operator last read it.
+                description: >-
+                  The replica count in the spec of the target when the operator last read it.
+                  Absent while the mode is Paused.
                 format: int32
                 type: integer
               decisions:
