@@ -34,7 +34,8 @@ impl Pipeline<'_> {
     /// Returns the replicas that the evidence supports, plus replacements for failed pods, but at least the current count.
     /// While pods start, limits them to twice the Ready replicas plus those replacements.
     ///
-    /// A tight cap already limits the overshoot, so the latency then waits neither for evidence nor for pods.
+    /// A tight cap already limits the overshoot, so a latency above twice its target value then waits neither for evidence
+    /// nor for pods. A lower one does wait, or a small rise would end at the cap.
     fn limit_latency(
         &mut self,
         metric: &MetricPolicy,
@@ -57,7 +58,8 @@ impl Pipeline<'_> {
         } else {
             proposal.replicas
         };
-        if wanted <= self.current || has_tight_cap && recent.is_none() {
+        let skips_wait = has_tight_cap && proposal.ratio.per(Replicas::new(2)).cmp_one().is_gt();
+        if wanted <= self.current || skips_wait && recent.is_none() {
             self.trail.findings.remove(index);
             return proposal;
         }
@@ -66,7 +68,7 @@ impl Pipeline<'_> {
             None if may_step => wanted,
             None => self.current,
         };
-        let allowed = if has_tight_cap {
+        let allowed = if skips_wait {
             supported
         } else {
             self.limit_while_unready(supported)

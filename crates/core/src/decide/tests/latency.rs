@@ -99,6 +99,27 @@ fn r40_latency_does_not_wait_under_a_tight_cap(
     }
 }
 
+#[rstest]
+#[case::slightly_high("130", None, 10)]
+#[case::twice_the_target_value("200", None, 10)]
+#[case::above_that("201", None, 19)]
+#[case::slightly_high_with_evidence("130", Some("120"), 12)]
+fn r40_tight_cap_skips_the_wait_only_above_twice_the_target_value(
+    #[case] latency: &str,
+    #[case] recent: Option<&str>,
+    #[case] desired: u32,
+) {
+    let mut policy = by_value(policy());
+    policy.bounds = Bounds::new(Replicas::new(1), Replicas::new(30)).unwrap();
+    policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
+    let mut observation = observe(10, fresh(latency));
+    observation.readings.push(MetricReading::one("requests", fresh("930")));
+    let mut details = outdated(recent, false);
+    details.cap = Some(cap::Cap::from_stored(Replicas::new(19), None));
+    let decision = decide_with(&policy, &observation, &details, &settled(10), at(0));
+    assert_eq!(decision.desired.get(), desired);
+}
+
 #[test]
 fn r40_other_metrics_and_schedules_still_scale_up() {
     let mut policy = by_value(policy());
