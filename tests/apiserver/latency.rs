@@ -58,6 +58,9 @@ async fn r40_guides_autoscaler_follows_a_rise_a_slow_database_a_night_and_anothe
 
     service.database = 0.0;
     service.rate = 0.0;
+    // Ten steps of the policy would take minutes.
+    let behavior = json!({"scaleDown": {"policies": [{"type": "Percent", "value": 10, "periodSeconds": 1}]}});
+    service.env.edit("web", json!({"spec": {"behavior": behavior}})).await;
     service.serve_until(async |it| it.replicas() == 1).await;
 
     service.rate = load_of(6);
@@ -105,6 +108,38 @@ async fn r40_guides_autoscaler_scales_up_and_not_down_while_scrapes_of_the_pods_
     service.database = 0.0;
     service.env.exporter.fail(false);
     service.serve_until(async |it| it.replicas() <= 7).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_guides_cap_outlasts_failed_scrapes_of_kube_state_metrics() {
+    let spec = spec_of(&marked("latency"), "shop");
+    let mut service = Service::with_pods(4, Curve::Saturating, 1, 188.0, &spec).await;
+    service.database = 1.0;
+    service.serve_until(async |it| it.replicas() >= 8).await;
+    service.serve_for(8).await;
+    for exports_replicas in [false, true] {
+        service.exports_replicas = exports_replicas;
+        service.serve_for(4).await;
+    }
+    assert_eq!(service.outcome.peak(), 8, "{:?}", service.outcome);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r40_guides_autoscaler_settles_after_requests_become_a_third_more_expensive() {
+    let mut spec = spec_of(&marked("latency"), "shop");
+    spec["behavior"]["scaleDown"]["stabilizationWindowSeconds"] = json!(20);
+    let mut service = Service::with_pods(6, Curve::Saturating, 1, load_of(6), &spec).await;
+    service.cost = 4.0 / 3.0;
+    service.serve(6).await;
+    service.reset_outcome();
+    service.serve_until(async |it| it.replicas() <= 8).await;
+    // Two periods of the policy.
+    service.serve_for(42).await;
+    let counts = service.outcome.counts();
+    println!("{counts:?}");
+    assert!(counts.iter().rev().is_sorted() && service.replicas() == 8, "{counts:?}");
 }
 
 /// Runs a test with a long and a short range at once, because it mostly waits.
@@ -275,38 +310,42 @@ async fn time_of_a_scale_up_on_latency() {
 #[tokio::test]
 #[ignore = "takes 20 minutes: make latency-numbers"]
 async fn time_of_a_scale_up_on_latency_with_the_guides_manifest() {
+    /// The pods, the needed pods and the unready ones for a fifth more load.
+    const SMALL_RISE: (u32, u32, u32) = (8, 10, 0);
     let guide = spec_of(&marked("latency"), "shop");
     let mut without_ingress = guide.clone();
     without_ingress["metrics"].as_array_mut().unwrap().remove(0);
-    let query = |metric: usize| guide["metrics"][metric]["prometheus"]["query"].as_str().unwrap();
-    let cap = &mut without_ingress["maxReplicasFrom"]["query"];
-    *cap = json!(cap.as_str().unwrap().replace(query(0), query(1)));
+    without_ingress["maxReplicas"] = json!(20);
+    without_ingress.as_object_mut().unwrap().remove("maxReplicasFrom");
     let mut formula = guide.clone();
     formula.as_object_mut().unwrap().remove("maxReplicasFrom");
     formula["dataChecks"] = json!("Disabled");
 
     let compare = async |(pods, needed, unready): (u32, u32, u32), scrape: u32| {
+        let is_small = (pods, needed, unready) == SMALL_RISE;
+        let (calm, busy) = if is_small {
+            (load_of(pods), 1.2 * load_of(pods))
+        } else {
+            (CALM / 3.0 * f64::from(pods), load_of(needed))
+        };
         let measure = async |spec| {
-            let calm = CALM / 3.0 * f64::from(pods);
             let mut service = Service::with_pods(pods, Curve::Saturating, scrape.into(), calm, spec).await;
             service.startup = 30 / scrape;
             for _ in 0..unready {
                 service.fail_old_pod().await;
             }
-            service.serve(needed).await;
+            service.serve_rate(busy).await;
             (service.outcome.seconds_until(needed + unready), service.outcome.peak())
         };
-        // Without the ingress, the requests of a single pod can cap the replicas at their count, as the guide warns.
-        let specs = [&guide, &formula, &without_ingress]
-            .into_iter()
-            .take(if pods - unready > 1 { 3 } else { 2 });
-        let results = join_all(specs.map(measure)).await;
+        let results = join_all([&guide, &formula, &without_ingress].map(measure)).await;
         println!("{pods} to {needed} pods, {unready} unready, scrapes every {scrape} s: {results:?}");
         let ((seconds, peak), (seconds_of_formula, _)) = (results[0], results[1]);
-        seconds <= seconds_of_formula + 90 && peak <= 2 * needed
+        // A step can grow to twice the Ready pods while others start, but a small rise must stay below the cap.
+        let most = if is_small { 2 * pods } else { 2 * needed };
+        seconds <= seconds_of_formula + 90 && peak <= most
     };
     println!("(seconds, peak) for the guide, the formula of the HPA, and the guide without the ingress");
-    let rises = [(3, 6, 0), (3, 14, 0), (3, 14, 2), (10, 14, 5)].into_iter();
+    let rises = [SMALL_RISE, (3, 6, 0), (3, 14, 0), (3, 14, 2), (10, 14, 5)].into_iter();
     let runs = rises.flat_map(|rise| [compare(rise, 15), compare(rise, 30)]);
-    assert_eq!(join_all(runs).await, [true; 8]);
+    assert_eq!(join_all(runs).await, [true; 10]);
 }

@@ -48,6 +48,11 @@ pub(super) struct Service {
     query: String,
     /// The requests per second.
     pub(super) rate: f64,
+    /// The work for one request, as a multiple of the usual work.
+    pub(super) cost: f64,
+    /// Whether the series of kube-state-metrics is exported. Prometheus marks it as stale otherwise, as after a failed
+    /// scrape.
+    pub(super) exports_replicas: bool,
     /// The seconds that a database adds to the 95th percentile.
     pub(super) database: f64,
     /// The number of scrapes in which a pod starts.
@@ -115,7 +120,10 @@ impl Service {
         }
         let mut spec: Value = serde_json::from_str(&spec).unwrap();
         let policy = |kind, value| json!({"type": kind, "value": value, "periodSeconds": seconds});
-        spec["behavior"] = json!({"scaleUp": {"policies": [policy("Percent", 100), policy("Pods", 4)]}});
+        spec["behavior"]["scaleUp"] = json!({"policies": [policy("Percent", 100), policy("Pods", 4)]});
+        if let Some(period) = spec.pointer_mut("/behavior/scaleDown/policies/0/periodSeconds") {
+            *period = json!(period.as_u64().unwrap() * seconds / 15);
+        }
         spec["intervalSeconds"] = json!(seconds);
         let latency = spec["metrics"].as_array().unwrap().last().unwrap();
         let query = latency["prometheus"]["query"].as_str().unwrap().to_owned();
@@ -131,6 +139,8 @@ impl Service {
             scrape,
             query,
             rate,
+            cost: 1.0,
+            exports_replicas: true,
             database: 0.0,
             startup: 2,
             spacing: 0,
@@ -180,9 +190,14 @@ impl Service {
         self.failed += 1;
     }
 
-    /// Raises the load to that of `needed` pods, and serves it until the query's result is acceptable again.
+    /// Raises the load to that of `needed` pods, and serves it.
     pub(super) async fn serve(&mut self, needed: u32) {
-        self.rate = load_of(needed);
+        self.serve_rate(load_of(needed)).await;
+    }
+
+    /// Serves these requests per second until the query's result is acceptable again.
+    pub(super) async fn serve_rate(&mut self, rate: f64) {
+        self.rate = rate;
         self.serve_until(async |it| {
             it.p95 <= ACCEPTED && it.env.prometheus.value(&it.query).await.unwrap() <= ACCEPTED
         })
@@ -247,9 +262,9 @@ impl Service {
         self.platform
             .set_rate(r#"nginx_ingress_controller_requests{ingress="web"}"#, rate);
         if matches!(self.curve, Curve::Saturating) {
-            rate = rate.min(CAPACITY * f64::from(pods));
+            rate = rate.min(CAPACITY / self.cost * f64::from(pods));
         }
-        self.p95 = self.curve.p95(rate / f64::from(pods.max(1))) + self.database;
+        self.p95 = self.curve.p95(rate * self.cost / f64::from(pods.max(1))) + self.database;
         let mean = self.p95 / 20_f64.ln();
         let set = |suffix: &str, rate| self.env.exporter.set_rate(&format!("{HISTOGRAM}_{suffix}"), rate);
         for bound in [
@@ -266,7 +281,11 @@ impl Service {
     async fn record_replicas(&mut self) {
         let replicas = self.env.replicas("Deployment", "web").await;
         let series = r#"kube_deployment_spec_replicas{deployment="web"}"#;
-        self.platform.set(series, replicas.into());
+        if self.exports_replicas {
+            self.platform.set(series, replicas.into());
+        } else {
+            self.platform.remove(series);
+        }
         self.outcome.steps.push((replicas, self.outcome.elapsed));
         self.outcome.steps.dedup_by_key(|(count, _)| *count);
     }
