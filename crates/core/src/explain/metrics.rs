@@ -85,8 +85,10 @@ pub(super) fn remedy(decision: &Decision, step: &MetricStep) -> Option<&'static 
     let is_queue = decision.queue_of(step).is_some();
     match step.reading {
         Reading::NotANumber { .. } if !is_queue => Some("if NaN means that there are no requests, set whenNaN: Zero"),
-        Reading::TooMany { .. } if is_queue => Some("aggregate them with sum(...)"),
-        Reading::TooMany { pod: None, .. } => Some("aggregate them with sum(...), or set perPod if each pod has one"),
+        Reading::TooMany { .. } if is_queue => Some("aggregate them with sum(...); for copies of one total, use max"),
+        Reading::TooMany { pod: None, .. } => {
+            Some("aggregate them with sum(...), or set perPod if each pod has one; for copies of one total, use max")
+        }
         Reading::TooMany { pod: Some(_), .. } => Some("aggregate them with sum by (namespace, pod) (...)"),
         _ => None,
     }

@@ -83,7 +83,9 @@ impl Indexed {
             return Ok(self.picked(pick));
         };
         let names = pick.0.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-        let detail = format!("{mistake}, but the series field selects by labels: aggregate with sum by ({names})");
+        let detail = format!(
+            "{mistake}, but the series field selects by labels: aggregate with sum by ({names}); for copies of one total, use max"
+        );
         Err(Failure::of(FailureClass::WrongResultType).because(detail))
     }
 
