@@ -17,6 +17,7 @@ mod writers;
 use anyhow::{Result, ensure};
 use autoscaler_api::KIND;
 use autoscaler_promql::archive::Archive;
+use autoscaler_promql::mistakes::{LINT_IGNORE, ignored_rules};
 use clap::ValueEnum;
 use jiff::SignedDuration;
 
@@ -33,9 +34,6 @@ use crate::manifest::{AUTOSCALERS, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::selection::{Filter, Selection};
 use crate::{CommandOutput, Output, formatted, prometheus, time};
-
-/// The annotation that silences rules for one autoscaler. Its value lists their names.
-const IGNORE: &str = "metricautoscaler.dev/lint-ignore";
 
 /// The remedy for a wrong `scaleTargetRef` of a `MetricAutoscaler`, which cannot be edited (R44).
 const RECREATE: &str = "delete the autoscaler, and apply it again with the right scaleTargetRef";
@@ -152,7 +150,7 @@ impl<'a> Linter<'a> {
             for word in silenced_by(&manifest.object).filter(|word| Rule::from_str(word, true).is_err()) {
                 let [_, kind, name] = manifest.identity();
                 self.warnings.push(format!(
-                    "{kind} {name}: {IGNORE} names {word}, which is not a rule; see --help"
+                    "{kind} {name}: {LINT_IGNORE} names {word}, which is not a rule; see --help"
                 ));
             }
             all.extend(self.check(manifest).await?.into_iter().map(|it| (manifest, it)));
@@ -301,9 +299,11 @@ pub(crate) fn is_silenced(object: &serde_json::Value, rule: Rule) -> bool {
 
 /// Returns the words in an autoscaler's annotation for silencing rules.
 fn silenced_by(object: &serde_json::Value) -> impl Iterator<Item = &str> {
-    let list = object["metadata"]["annotations"][IGNORE].as_str().unwrap_or_default();
-    list.split(|character: char| !character.is_alphanumeric())
-        .filter(|word| !word.is_empty())
+    ignored_rules(
+        object["metadata"]["annotations"][LINT_IGNORE]
+            .as_str()
+            .unwrap_or_default(),
+    )
 }
 
 /// Returns a warning for each `DatadogMetric` that a `MetricAutoscaler` uses and that Datadog might stop refreshing.

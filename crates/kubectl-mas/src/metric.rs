@@ -4,28 +4,11 @@ use autoscaler_api::v1beta1::{self, HpaSource};
 use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
-use autoscaler_promql::metric_names::{DURATIONS, RATIOS, has_word, is_duration};
+use autoscaler_promql::metric_names::{DURATIONS, QUEUES, RATIOS, has_word, is_duration};
 use autoscaler_promql::mistakes::QueryUse;
 use autoscaler_promql::plan::Pitfall;
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
-
-/// Words in metric names that indicate a queue.
-const QUEUES: [&str; 13] = [
-    "enqueued",
-    "queue",
-    "queued",
-    "queues",
-    "lag",
-    "backlog",
-    "pending",
-    "waiting",
-    "depth",
-    "unacked",
-    "undelivered",
-    "visible",
-    "outstanding",
-];
 
 /// The ends of the names of queue lengths that have none of these words.
 const QUEUE_ENDINGS: [&str; 5] = [

@@ -25,6 +25,7 @@ use autoscaler_api::status::{NOT_SCALING, without_members};
 use autoscaler_api::{MetricAutoscalerStatus, SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds, explain};
+use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
@@ -214,6 +215,9 @@ impl Autoscaler {
             self.status.resource_version.clone_from(&snapshot.resource_version);
             self.events.extend(mistake_warning(&self.spec, self.latest));
             self.is_never_seen_reported = false;
+        } else if snapshot.requests.lint_ignore != self.snapshot.requests.lint_ignore {
+            self.events.extend(mistake_warning(&self.spec, self.latest));
+            self.status.mark_pending();
         }
         if snapshot.version != self.snapshot.version {
             self.status.mark_pending();
@@ -325,10 +329,10 @@ fn mistake_warning(spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Op
 /// Returns whether an earlier leader has sent this warning. A decision without it is from a version that sent none.
 fn was_sent(warning: &EventNote, status: &MetricAutoscalerStatus, snapshot: &Snapshot) -> bool {
     let summary = status.summary.as_deref().unwrap_or_default();
-    // The summary may be clipped, so compare only the first clause.
+    // The summary may be clipped, so compare only the first clause. A mere hint does not name the annotation.
     let first = warning.note().split(':').next().unwrap_or_default();
     status.observed_generation == Some(snapshot.generation)
-        && (summary.starts_with(first) || summary.starts_with(NOT_SCALING))
+        && (summary.starts_with(first) && summary.contains(LINT_IGNORE) || summary.starts_with(NOT_SCALING))
 }
 
 /// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was
@@ -360,7 +364,7 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
     match &snapshot.parsed {
-        Ok(spec) => CompiledSpec::new(&spec.whole()?, min_interval),
+        Ok(spec) => CompiledSpec::new(&spec.whole()?, &snapshot.requests.lint_ignore, min_interval),
         Err(error) => Err(error.clone()),
     }
 }

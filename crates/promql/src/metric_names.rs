@@ -4,6 +4,24 @@
 pub const DURATIONS: [&str; 6] = ["seconds", "milliseconds", "duration", "latency", "age", "time"];
 /// The words that indicate a ratio.
 pub const RATIOS: [&str; 3] = ["percent", "ratio", "utilization"];
+/// The words that indicate a number of connections, or of requests in progress.
+pub(crate) const CONCURRENCY: [&str; 6] = ["connections", "sessions", "clients", "active", "inflight", "flight"];
+/// The words that indicate a queue.
+pub const QUEUES: [&str; 13] = [
+    "enqueued",
+    "queue",
+    "queued",
+    "queues",
+    "lag",
+    "backlog",
+    "pending",
+    "waiting",
+    "depth",
+    "unacked",
+    "undelivered",
+    "visible",
+    "outstanding",
+];
 
 /// Returns whether the name has one of these words, in any case.
 pub fn has_word(name: &str, words: &[&str]) -> bool {

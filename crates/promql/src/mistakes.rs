@@ -7,8 +7,18 @@ use std::time::Duration;
 use autoscaler_core::{RangeAdvice, TargetKind};
 use jiff::SignedDuration;
 
-use crate::metric_names::{RATIOS, has_word, is_duration, is_recorded_rate};
-use crate::plan::{Fix, Pitfall, PlannedQuery, QueryPlan};
+use crate::metric_names::{QUEUES, has_word, is_duration};
+use crate::plan::Aggregation::{Extreme, Mean, Total};
+use crate::plan::{Fix, Measure, Pitfall, PlannedQuery, QueryPlan};
+
+/// The annotation that silences rules of `lint` for one autoscaler. Its value lists their names.
+pub const LINT_IGNORE: &str = "metricautoscaler.dev/lint-ignore";
+
+/// Returns the names in a value of [`LINT_IGNORE`].
+pub fn ignored_rules(list: &str) -> impl Iterator<Item = &str> {
+    list.split(|character: char| !character.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+}
 
 /// A mistake in a query, or in the type of its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -94,8 +104,10 @@ impl QueryUse<'_> {
             Some(false) => return None,
             None => (self.query.plan().ok()?.counter.clone()?, "is named like a counter"),
         };
-        let text = self.query.text().trim_start().to_ascii_lowercase();
-        let is_of_one_series = !self.is_per_pod && (text.starts_with("max") || text.starts_with("min"));
+        let is_of_one_series =
+            !self.is_per_pod && self.query.plan().is_ok_and(|it| matches!(it.load, Some((Extreme, _))));
+        let is_named_like_gauge =
+            name.ends_with("_total") && (has_word(&name, &QUEUES) || has_word(&name, &["active"]));
         // The old target value would scale down.
         let target = self.target.map(|kind| match kind {
             _ if is_of_one_series => {
@@ -111,7 +123,7 @@ impl QueryUse<'_> {
             message: format!("{name} {what}, and without a rate, a counter only drives the replica count up"),
             condition: is_counter.is_none().then(|| format!("{name} is a counter")),
             remedy: Remedy::Query { target, query },
-            is_likely: true,
+            is_likely: is_counter.is_some() || !is_named_like_gauge,
         })
     }
 
@@ -120,7 +132,9 @@ impl QueryUse<'_> {
         if self.is_per_pod || self.target.is_none() {
             return self.query.with_fixes(&[Fix::Rate(range)]);
         }
-        let text = self.query.with_fixes(&[Fix::Rate(range), Fix::Total])?;
+        let text = self
+            .query
+            .with_fixes(&[Fix::Rate(range), Fix::Total, Fix::Containers])?;
         if !self.picks_series && PlannedQuery::new(&text, None).pitfalls().contains(&Pitfall::BareRate) {
             return Some(format!("sum({text})"));
         }
@@ -133,65 +147,74 @@ impl QueryUse<'_> {
         if self.is_per_pod {
             return None;
         }
-        match self.target? {
-            TargetKind::AverageValue if plan.is_quantile => Some(QueryMistake {
-                message: "the query returns a quantile, and averageValue divides it by the replica count".to_owned(),
-                condition: Some("it is a latency".to_owned()),
-                remedy: Remedy::Value,
-                is_likely: true,
-            }),
-            TargetKind::AverageValue if plan.is_mean => Some(self.divided_mean(plan)),
-            TargetKind::Value if self.is_sum_of_one_rate(plan) => Some(QueryMistake {
-                message: "a total does not fall with more replicas, so a target of type value drives the replicas to \
-                          maxReplicas or minReplicas"
-                    .to_owned(),
-                condition: Some("it is the total load".to_owned()),
-                remedy: Remedy::AverageValue,
-                is_likely: false,
-            }),
-            TargetKind::AverageValue | TargetKind::Value | TargetKind::Utilization => None,
-        }
-    }
-
-    /// Advises a sum for a mean over pods, because a target of type `value` would multiply the old mean by new pods that
-    /// have no rate yet (R8).
-    fn divided_mean(self, plan: &QueryPlan) -> QueryMistake {
-        let names = || plan.leaves.iter().map(|leaf| leaf.selector.name());
-        let is_load = plan.has_rate() || !names().any(|name| is_duration(name) || has_word(name, &RATIOS));
-        let is_mean_of_rates = is_load && !plan.has_inverse && (plan.has_rate() || names().any(is_recorded_rate));
-        let total = |query| Remedy::Query {
-            target: Some("keep the target value"),
-            query,
+        let (message, (condition, remedy)) = match (self.target?, plan.load) {
+            (TargetKind::AverageValue, _) if plan.is_quantile => (
+                "the query returns a quantile, and averageValue divides it by the replica count",
+                ("it is a latency", Remedy::Value),
+            ),
+            (TargetKind::AverageValue, Some((Total, _))) => return None,
+            (TargetKind::AverageValue, load) if plan.is_mean || matches!(load, Some((Mean, _))) => (
+                "the query returns an average, and averageValue divides it by the replica count again",
+                self.divided_mean(plan),
+            ),
+            (TargetKind::Value, Some((Mean, Measure::Rate))) => (
+                "a mean of rates lags behind new pods, so a target of type value adds too many replicas",
+                (
+                    "it is a mean over the target's pods",
+                    self.total("replace value by the same averageValue"),
+                ),
+            ),
+            (TargetKind::Value, Some((Total, Measure::Rate | Measure::Concurrency))) => (
+                "a total does not fall with more replicas, so a target of type value drives the replicas to \
+                 maxReplicas or minReplicas",
+                ("it is the total load", Remedy::AverageValue),
+            ),
+            (TargetKind::AverageValue | TargetKind::Value | TargetKind::Utilization, _) => return None,
         };
-        let (condition, remedy) = match self.query.with_fixes(&[Fix::Total]) {
-            sum if is_mean_of_rates => (
-                "it is a mean over the target's pods",
-                total(sum.unwrap_or_else(|| "their total, with sum in place of avg".to_owned())),
-            ),
-            Some(sum) if is_load => (
-                "it is the mean load of the target's pods (for a latency or a ratio, use value)",
-                total(sum),
-            ),
-            Some(_) | None => (
-                "it is a latency or a ratio (for a mean over pods, query their sum)",
-                Remedy::Value,
-            ),
-        };
-        QueryMistake {
-            message: "the query returns an average, and averageValue divides it by the replica count again".to_owned(),
+        Some(QueryMistake {
+            message: message.to_owned(),
             condition: Some(condition.to_owned()),
             remedy,
-            is_likely: is_mean_of_rates,
+            // More replicas can lower the number of requests in progress.
+            is_likely: plan.load != Some((Total, Measure::Concurrency)),
+        })
+    }
+
+    /// Returns a condition and its remedy. That is a sum for a mean over pods, because a target of type `value` would
+    /// multiply the old mean by new pods that have no rate yet (R8).
+    fn divided_mean(self, plan: &QueryPlan) -> (&'static str, Remedy) {
+        const KEEP: &str = "keep the target value";
+        let is_latency = plan.latency_range.is_some() || plan.leaves.iter().any(|it| is_duration(it.selector.name()));
+        // A mean of something unknown, such as a difference, counts as one of a gauge.
+        let has_total = !is_latency && self.query.with_fixes(&[Fix::Total]).is_some();
+        match plan.load.or(has_total.then_some((Mean, Measure::Other))) {
+            Some((Mean | Extreme, Measure::Rate)) => ("it is a mean over the target's pods", self.total(KEEP)),
+            Some((Mean | Extreme, Measure::Concurrency | Measure::Other)) => (
+                "it is the mean load of the target's pods (for copies of one total, use max; for a latency, use value)",
+                self.total(KEEP),
+            ),
+            Some((Mean, Measure::Ratio)) if !is_latency => (
+                "it is a utilization of the pods (for another ratio, use value)",
+                Remedy::Query {
+                    target: Some(KEEP),
+                    query: "the sum of their ratios, inside any smoothing such as avg_over_time".to_owned(),
+                },
+            ),
+            Some(_) | None => (
+                "it is a latency or a ratio (for a mean over pods, query their sum; for copies of one total, use max)",
+                Remedy::Value,
+            ),
         }
     }
 
-    fn is_sum_of_one_rate(self, plan: &QueryPlan) -> bool {
-        let [leaf] = plan.leaves.as_slice() else { return false };
-        let is_sum = self.query.text().trim_start().to_ascii_lowercase().starts_with("sum");
-        is_sum
-            && matches!(leaf.rate_function, Some("rate" | "irate" | "increase"))
-            && !plan.is_mean
-            && !plan.has_inverse
+    /// Returns the remedy that replaces a mean over pods with their total.
+    fn total(self, target: &'static str) -> Remedy {
+        let query = match self.query.with_fixes(&[Fix::Total]) {
+            Some(sum) => self.query.with_fixes(&[Fix::Total, Fix::Containers]).unwrap_or(sum),
+            None => "their sum in place of their mean".to_owned(),
+        };
+        let target = Some(target);
+        Remedy::Query { target, query }
     }
 }
 
@@ -215,6 +238,30 @@ mod tests {
     }
 
     #[test]
+    fn r45_right_queries_have_no_mistake() {
+        for (query, target) in [
+            ("sum(rate(a_sum[2m])) / sum(rate(a_count[2m]))", Value),
+            ("avg(rate(a_sum[2m]) / rate(a_count[2m]))", Value),
+            ("sum(rate(errors_total[2m]) / rate(all_total[2m]))", Value),
+            ("100 * sum(rate(cpu_total[2m])) / sum(limits)", Value),
+            ("avg(rate(cpu_total[2m])) / scalar(max(limits))", Value),
+            ("avg(histogram_quantile(0.9, rate(a_bucket[2m])))", Value),
+            ("avg(latency_seconds) and on () sum(rate(a_total[2m])) > 0", Value),
+            ("avg(job:errors:ratio_rate5m)", Value),
+            ("avg(connections)", Value),
+            ("max(sum by (pod) (rate(a_total[2m])))", Value),
+            ("max(rate(a_total[2m]))", AverageValue),
+            ("max(work_queue_depth)", AverageValue),
+            ("avg(sum(rate(a_total[2m])))", AverageValue),
+            ("avg(a) * count(up)", AverageValue),
+            ("sum(a) / max(capacity)", AverageValue),
+            ("avg_over_time(sum(busy / most)[3m:15s])", AverageValue),
+        ] {
+            assert_eq!(find(query, target), None, "{query}");
+        }
+    }
+
+    #[test]
     fn r45_each_remedy_leaves_no_mistake() {
         let mut text = String::new();
         for (query, target, is_likely) in [
@@ -229,21 +276,47 @@ mod tests {
             ),
             ("max(avg by (zone) (rate(a_total[2m])))", AverageValue, true),
             ("avg(avg by (pod) (pod:a:rate2m))", AverageValue, true),
-            ("sum(rate(a_total[2m])) / count(up)", AverageValue, false),
+            ("sum(rate(a_total[2m])) / count(up)", AverageValue, true),
             (
                 "sum(rate(a_total[2m])) / clamp_min(sum(up == 1), 1)",
                 AverageValue,
-                false,
+                true,
             ),
             ("avg(rate(a_total[2m])) / (1024 * 1024)", AverageValue, true),
             ("max(a_total)", Value, true),
-            ("sum(a) / max(b) / sum(c)", AverageValue, false),
-            ("avg(connections)", AverageValue, false),
-            ("avg(latency_seconds)", AverageValue, false),
-            ("avg(rate(a_sum[2m]) / rate(a_count[2m]))", AverageValue, false),
-            ("1 - avg(rate(idle_seconds_total[2m]))", AverageValue, false),
+            ("sum(a) / max(b) / sum(c)", AverageValue, true),
+            ("avg(connections)", AverageValue, true),
+            ("avg(open - idle)", AverageValue, true),
+            ("avg(latency_seconds)", AverageValue, true),
+            ("avg(rate(a_sum[2m]) / rate(a_count[2m]))", AverageValue, true),
+            ("1 - avg(rate(idle_seconds_total[2m]))", AverageValue, true),
             ("avg(histogram_quantile(0.9, rate(a_bucket[2m])))", AverageValue, true),
-            ("sum(rate(a_total[2m]))", Value, false),
+            ("sum(rate(a_total[2m]))", Value, true),
+            ("60 * SUM(increase(a_total[2m])) or vector(0)", Value, true),
+            ("ceil(sum(rate(a_total[2m])) + sum(pod:b:rate2m))", Value, true),
+            ("sum(active_connections)", Value, false),
+            ("100 * avg(rate(a_total[2m]))", Value, true),
+            ("avg(rate(a_total[2m]) * on (pod) group_left () ready)", Value, true),
+            ("sum(rate(a_total[2m])) / count(up)", Value, true),
+            (
+                "sum(a) / scalar(max(kube_deployment_spec_replicas))",
+                AverageValue,
+                true,
+            ),
+            ("avg(work_queue_depth{namespace='shop'})", AverageValue, true),
+            ("avg(vllm:num_requests_waiting{namespace='shop'})", AverageValue, true),
+            ("sum(jobs_pending_total{namespace='shop'})", AverageValue, false),
+            ("sum(queue_wait_seconds_sum)", AverageValue, true),
+            (
+                "avg(rate(container_cpu_usage_seconds_total{namespace='shop', pod=~'web-.*'}[2m])) * 100",
+                AverageValue,
+                true,
+            ),
+            (
+                "avg(avg_over_time((threads_busy{namespace='shop'} / threads_max{namespace='shop'})[3m:15s]))",
+                AverageValue,
+                true,
+            ),
         ] {
             let mistake = find(query, target).expect(query);
             assert_eq!(mistake.is_likely, is_likely, "{query}");

@@ -24,6 +24,7 @@ mod latency;
 mod leaf;
 mod leaves;
 mod literals;
+mod load;
 mod mean;
 mod pitfalls;
 mod relabelled;
@@ -37,6 +38,7 @@ pub use corrected::{Adjustment, Correction};
 pub use fixes::Fix;
 pub use leaf::Leaf;
 use literals::MaskedQuery;
+pub(crate) use load::{Aggregation, Measure};
 pub use pitfalls::Pitfall;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
@@ -152,6 +154,8 @@ pub struct QueryPlan {
     pub is_mean: bool,
     /// Whether the result is a quantile, which does not increase with the number of pods either.
     pub is_quantile: bool,
+    /// The aggregation of the result, and what it measures. Only advice depends on this guess.
+    pub(crate) load: Option<(Aggregation, Measure)>,
     /// The name of the counter, if the query returns a raw counter, whose value only increases.
     pub counter: Option<String>,
     /// The labels that the query sets itself, by relabelling or in a join.
@@ -352,6 +356,7 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         look_back,
         is_mean: mean::is_mean(&expression),
         is_quantile: mean::is_quantile(&expression),
+        load: load::load(&expression),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
         latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),

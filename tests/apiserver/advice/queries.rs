@@ -6,7 +6,7 @@ use std::time::Duration;
 use acceptance::docs::{code_blocks, pages};
 use autoscaler_core::TargetKind;
 use autoscaler_promql::PlannedQuery;
-use autoscaler_promql::mistakes::QueryUse;
+use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse};
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
@@ -31,6 +31,21 @@ async fn busy_service() -> TestEnv {
                 145.0 * age.as_secs_f64()
             })
             .with_history(format!("up{labels}"), SPAN, SCRAPE, |_| 1.0);
+    }
+    for pod in ["web-a", "web-b"] {
+        for (name, value) in [
+            ("work_queue_depth", 290.0),
+            ("jobs_pending_total", 145.0),
+            ("vllm:num_requests_waiting", 145.0),
+            ("threads_busy", 87.0),
+            ("threads_max", 200.0),
+        ] {
+            options = options.with_history(format!(r#"{name}{{pod="{pod}"}}"#), SPAN, SCRAPE, move |_| value);
+        }
+        for container in ["", r#",container="app""#] {
+            let series = format!(r#"container_cpu_usage_seconds_total{{pod="{pod}"{container}}}"#);
+            options = options.with_history(series, SPAN, SCRAPE, |age| 1.45 * age.as_secs_f64());
+        }
     }
     TestEnv::with_prometheus("advice", options).await
 }
@@ -80,6 +95,77 @@ async fn r45_query_from_the_warning_gives_the_needed_replicas(#[case] query: &st
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
+async fn r45_remedy_for_each_kind_of_mean_gives_the_needed_replicas() {
+    let env = busy_service().await;
+    let _operator = env.operator().await;
+    let copies = ("for copies of one total, use max", "max(work_queue_depth)");
+    let ratios = (
+        "the sum of their ratios",
+        "avg_over_time(sum(threads_busy / threads_max)[3m:15s])",
+    );
+    let cpu = "avg(rate(container_cpu_usage_seconds_total{pod=~'web-.*'}[2m])) * 100";
+    let threads = "avg(avg_over_time((threads_busy / threads_max)[3m:15s]))";
+    for (name, query, kind, amount, in_words) in [
+        ("gauge", "avg(vllm:num_requests_waiting)", "averageValue", "50", None),
+        ("cpu", cpu, "averageValue", "50", None),
+        ("rates", "avg(rate(requests_total{job='web'}[2m]))", "value", "50", None),
+        ("copies", "avg(work_queue_depth)", "averageValue", "50", Some(copies)),
+        ("ratios", threads, "averageValue", "0.15", Some(ratios)),
+    ] {
+        env.workload("Deployment", name, 3).await;
+        let mut fields = on_query(query);
+        fields["metrics"][0]["target"] = json!({kind: amount});
+        fields["mode"] = json!("DryRun");
+        env.create(&env.beta("Deployment", name, fields)).await;
+        wait_events(&env, name, "SuspiciousQuery", 1).await;
+        let message = env.events(name, "SuspiciousQuery").await.remove(0).message.unwrap();
+        let mut fields = on_query(between(&message, "and query ", ';'));
+        if let Some((words, corrected)) = in_words {
+            assert_contains(&message, words);
+            fields = on_query(corrected);
+        }
+        fields["metrics"][0]["target"] = json!({"averageValue": amount});
+        fields["mode"] = json!("Active");
+        env.edit(name, json!({"spec": fields})).await;
+        env.wait_summary_mentions(name, &["holding at 6", "within tolerance"])
+            .await;
+        assert_eq!(env.events(name, "SuspiciousQuery").await.len(), 1, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn r45_backlog_gets_only_a_hint_and_the_annotation_silences_a_warning() {
+    let env = busy_service().await;
+    let operator = env.operator().await;
+    for (name, query) in [("backlog", "sum(jobs_pending_total)"), ("web", "avg(work_queue_depth)")] {
+        env.workload("Deployment", name, 3).await;
+        env.create(&env.beta("Deployment", name, on_query(query))).await;
+        env.wait_summary_mentions(name, &["and query", "holding at 6"]).await;
+    }
+    wait_events(&env, "web", "SuspiciousQuery", 1).await;
+    let message = env.events("web", "SuspiciousQuery").await.remove(0).message.unwrap();
+    let wait_listed = async |expected: bool| {
+        let fits = || async { as_admin(&env, "list --problems").await.1.contains("SuspiciousQuery") == expected };
+        eventually(&format!("SuspiciousQuery is listed: {expected}"), DEADLINE, fits).await;
+    };
+    wait_listed(true).await;
+    let annotation = between(&message, "annotate with ", ';');
+    env.shell(&format!("kubectl annotate mas web {annotation}")).await;
+    wait_listed(false).await;
+    for (rules, is_listed) in [("CounterWithoutRate", true), ("ShortRange, unreachabletarget", false)] {
+        env.edit("web", json!({"metadata": {"annotations": {LINT_IGNORE: rules}}}))
+            .await;
+        wait_listed(is_listed).await;
+        wait_events(&env, "web", "SuspiciousQuery", 2).await;
+    }
+    let operator = env.restart_with_status(operator, "web", |_| {}).await;
+    operator.wait_evaluations(4).await;
+    assert_eq!(env.events("web", "SuspiciousQuery").await.len(), 2);
+    assert_eq!(env.events("backlog", "SuspiciousQuery").await, []);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
 async fn r4_scale_down_on_a_constant_gets_one_warning_only_if_the_query_never_had_series() {
     let env = busy_service().await;
     let _operator = env.operator().await;
@@ -121,13 +207,22 @@ fn r45_no_query_in_the_manual_has_a_likely_mistake() {
                 .flat_map(|block| serde_saphyr::from_multiple::<Value>(block).unwrap_or_default()),
         );
     }
+    for example in fs::read_dir(repository().join("examples")).unwrap().flatten() {
+        for file in fs::read_dir(example.path()).into_iter().flatten().flatten() {
+            if file.path().extension().is_some_and(|it| it == "yaml") {
+                left.extend(serde_saphyr::from_multiple::<Value>(&fs::read_to_string(file.path()).unwrap()).unwrap());
+            }
+        }
+    }
     let mut checked = 0;
     while let Some(part) = left.pop() {
         let of_queue = part["queue"].as_object().into_iter().flat_map(|queue| queue.values());
         for text in of_queue.chain([&part["prometheus"]["query"]]).filter_map(Value::as_str) {
             let used = QueryUse {
                 query: &PlannedQuery::new(text, None),
-                target: part["target"].get("averageValue").map(|_| TargetKind::AverageValue),
+                target: [("averageValue", TargetKind::AverageValue), ("value", TargetKind::Value)]
+                    .into_iter()
+                    .find_map(|(field, kind)| part["target"].get(field).map(|_| kind)),
                 is_per_pod: part["prometheus"]["perPod"].is_object(),
                 picks_series: false,
             };

@@ -30,6 +30,7 @@ async fn fixed_size(namespace: &str, replicas: u32) -> Prometheus {
     for letter in ('j'..='t').filter(|letter| *letter != 'o').take(replicas as usize) {
         let pod = format!("pod='web-5d8f7-bcdf{letter}',container='app'");
         add("http_requests_total", &format!("{pod},app='web'"), &counter(requests));
+        add("sessions", &pod, &requests);
         add("container_cpu_usage_seconds_total", &pod, &counter(cores));
         add(
             "kube_pod_container_resource_requests",
@@ -181,6 +182,7 @@ async fn r45_replay_of_a_mistaken_query_suggests_only_the_query_that_is_healthy(
     for query in [
         "sum(http_requests_total{app='web'})",
         "avg(rate(http_requests_total[2m]))",
+        "avg(sessions)",
     ] {
         let outcome = replayed(
             &prometheus,

@@ -99,6 +99,34 @@ async fn r42_lint_says_which_range_to_write() {
 }
 
 #[tokio::test]
+async fn lint_advises_le_for_an_empty_quantile_and_max_for_copies() {
+    let (span, scrape) = (Duration::from_hours(1), Duration::from_secs(15));
+    let mut options = PrometheusOptions::default();
+    for (le, pod) in [("1", "a"), ("+Inf", "b")] {
+        options = options
+            .with_history(format!(r#"a_bucket{{le="{le}"}}"#), span, scrape, |age| {
+                age.as_secs_f64()
+            })
+            .with_history(format!(r#"jobs{{pod="{pod}"}}"#), span, scrape, |_| 5.0);
+    }
+    let server = Prometheus::start(options).await.unwrap();
+    let quantile = |by| format!("histogram_quantile(0.9, sum {by} (rate(a_bucket[2m])))");
+    for (query, kind, advice) in [
+        (quantile(""), "value", Some("sum by (le)")),
+        (quantile("by (le)"), "value", None),
+        ("jobs".to_owned(), "averageValue", Some("use max")),
+        ("max(jobs)".to_owned(), "averageValue", None),
+    ] {
+        let manifest = autoscaler(&json!([{"prometheus": {"query": query}, "target": {kind: 1}}]));
+        let command = ["lint", "-o", "json", "-f", "-", "--prometheus", &server.url()];
+        let (_, output, _) = mas(&command, manifest.to_string().as_bytes()).await;
+        let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+        assert_eq!(findings.len(), usize::from(advice.is_some()), "{output}");
+        assert!(advice.is_none_or(|it| output.contains(it)), "{output}");
+    }
+}
+
+#[tokio::test]
 async fn r1_r2_lint_warns_about_late_samples_and_fails_on_stale_ones() {
     let late = (Duration::from_hours(1), Duration::from_mins(2));
     let options = PrometheusOptions::default().with_history_until("jobs", late, Duration::from_secs(15), |_| 5.0);

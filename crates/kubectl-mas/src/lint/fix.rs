@@ -12,8 +12,6 @@ pub(super) enum Fix {
         amount: String,
         has_type: bool,
     },
-    /// Counting an empty result as 0.
-    ZeroWhenMissing,
 }
 
 impl Fix {
@@ -33,7 +31,6 @@ impl Fix {
                     format!("target: {{{field}: {amount}}}")
                 }
             }
-            Self::ZeroWhenMissing => "if an empty result means no load, set whenMissing: Zero".to_owned(),
         }
     }
 
@@ -46,7 +43,6 @@ impl Fix {
                 TargetKind::AverageValue => format!("metricType: AverageValue, with the target value {amount}"),
                 TargetKind::Utilization => format!("metadata: {{value: \"{amount}\"}}"),
             },
-            Self::ZeroWhenMissing => "if an empty result means no load, set ignoreNullValues: \"true\"".to_owned(),
         }
     }
 }

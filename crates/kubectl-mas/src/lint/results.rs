@@ -7,12 +7,11 @@ use autoscaler_api::v1beta1::PrometheusMetric;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Quantity, Target, TargetKind, WhenMissing, ratio::desired_replicas};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
-use autoscaler_promql::plan::GRAFANA_VARIABLE;
+use autoscaler_promql::plan::{Fix, GRAFANA_VARIABLE, Pitfall, QueryPlan};
 use autoscaler_promql::{PlanError, PlannedQuery, When, label};
 use jiff::{SignedDuration, Timestamp};
 
 use super::finding::{Mistake, QUERY, Rule};
-use super::fix::Fix;
 use super::query::{Facts, too_short};
 use crate::autoscaler::Autoscaler;
 use crate::metric::Metric;
@@ -67,7 +66,8 @@ pub(super) async fn mistakes(
         .is_ok_and(|plan| plan.is_quantile || is_counter.unwrap_or(plan.counter.is_some()));
 
     let mistake = match (series.as_slice(), &written.query.per_pod) {
-        // The rule ShortRange has the cause, and whenMissing: Zero would be the wrong remedy.
+        // The rules QuantileWithoutLe and ShortRange have the cause.
+        ([], _) if absent.is_none() && query.pitfalls().contains(&Pitfall::WithoutLe) => None,
         ([], _) if absent.is_none() && slowest.is_some_and(|interval| too_short(query, interval).is_some()) => None,
         ([], _) if metric.may_be_empty() => absent.map(|selector| no_series(Some(selector)).guessed(true)),
         // The series may well exist in another source than the one that was asked.
@@ -109,10 +109,9 @@ async fn selectors(
 
 fn no_series(absent: Option<String>) -> Mistake {
     let message = "the query returns no series right now";
-    // Suggest `whenMissing: Zero` only if every selector matches some series. Otherwise it would turn a mistyped name
-    // into zero load.
+    // Do not suggest `whenMissing: Zero`, which would turn a mistaken query into zero load.
     let Some(selector) = absent else {
-        return Mistake::new(Rule::NoSeries, QUERY, message).with_fix(Fix::ZeroWhenMissing);
+        return Mistake::new(Rule::NoSeries, QUERY, message);
     };
     let message = format!("{message}: {selector} has had no series for an hour, so check its name and labels");
     Mistake::new(Rule::NoSeries, QUERY, message)
@@ -133,7 +132,7 @@ fn unused_selector(selector: &str, metric: &Metric) -> Mistake {
 }
 
 fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
-    let message = format!("the query returns {count} series right now, but must return one");
+    let mut message = format!("the query returns {count} series right now, but must return one");
     let plan = metric.query.as_ref().and_then(|query| query.plan().ok());
     let (function, first) = match metric.policy.target.map(Target::kind) {
         _ if metric.name() == QueuePart::JobSecondsFrom.name() => ("avg", ""),
@@ -151,7 +150,11 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
             labels.keys().map(|name| label(name)).collect::<Vec<_>>().join(", ")
         )
     });
-    let query = bracketed(&written.query.query);
+    if function == "sum" && !plan.is_some_and(QueryPlan::has_rate) {
+        message.push_str("; for copies of one total, use max");
+    }
+    let of_containers = metric.query.as_ref().and_then(|it| it.with_fixes(&[Fix::Containers]));
+    let query = bracketed(of_containers.as_ref().unwrap_or(&written.query.query));
     Mistake::new(Rule::SeveralSeries, QUERY, message)
         .better(format!("{first}{function}{}{query}", by.unwrap_or_default()))
 }

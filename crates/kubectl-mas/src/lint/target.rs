@@ -32,10 +32,7 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
         let mistake = Mistake::new(Rule::ValueForQueue, &place, message).with_fix(per_replica);
         return Some(mistake.only_if("it is the length of a queue"));
     }
-    // The average of a queue's length is usually one over copies of the same total.
-    if let Some(found) = metric.query_use().and_then(QueryUse::wrong_target)
-        && (found.is_likely || !metric.is_a_queue())
-    {
+    if let Some(found) = metric.query_use().and_then(QueryUse::wrong_target) {
         let mistake = Mistake::new(Rule::UnreachableTarget, &place, found.message).with_fix(match found.remedy {
             Remedy::Query { .. } => Fix::Text(found.remedy.to_string()),
             Remedy::Value => new_target(TargetKind::Value, written.to_string()),

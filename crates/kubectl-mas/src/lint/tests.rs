@@ -88,6 +88,9 @@ async fn linted(text: &str) -> Vec<String> {
     "13 UnreachableTarget? only if it is the total load: target: {averageValue: THE_LOAD"
 )]
 #[case("avg(a)", "averageValue", "13 UnreachableTarget? only if")]
+#[case("avg(queue_length)", "averageValue", "13 UnreachableTarget? only if")]
+#[case("avg(rate(a_total[5m]))", "value", "13 UnreachableTarget? only if")]
+#[case("sum(active_connections)", "value", "13 UnreachableTarget? only if")]
 #[case(
     "histogram_quantile(0.9, sum by (le) (rate(a_bucket[5m])))",
     "averageValue",
@@ -115,7 +118,7 @@ async fn lint_reports_the_line_the_rule_and_a_fix_for_each_mistake(
 #[case("sum(queue_length)", "averageValue")]
 #[case("max(queue_oldest_age_seconds)", "value")]
 #[case("sum(feature_flags)", "value")]
-#[case("avg(queue_length)", "averageValue")]
+#[case("max(queue_length)", "averageValue")]
 #[case("sum(a) + (sum(b) or vector(0))", "averageValue")]
 #[case("sum(rate(a_total[5m])) / sum(rate(b_total[5m]))", "value")]
 #[tokio::test]
@@ -257,7 +260,7 @@ async fn lint_reports_an_invalid_scaled_object(#[case] field: &str, #[case] thre
 #[tokio::test]
 async fn annotation_silences_only_the_rules_that_it_names() {
     let with = |rules: &str| {
-        let metadata = format!("{{name: web, annotations: {{{IGNORE}: '{rules}'}}}}");
+        let metadata = format!("{{name: web, annotations: {{{LINT_IGNORE}: '{rules}'}}}}");
         web("sum(rate(a[1m])) or vector(0)", "averageValue").replace("{name: web}", &metadata)
     };
     assert_eq!(linted(&with("shortrange; OrVectorZero")).await, [""; 0]);

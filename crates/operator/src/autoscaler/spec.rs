@@ -1,5 +1,6 @@
 //! Compiles a spec into a policy for the core and queries for Prometheus, within the operator's own limits.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, Target};
-use autoscaler_promql::mistakes::{QueryUse, Remedy, advised_range};
+use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse, Remedy, advised_range, ignored_rules};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
@@ -39,7 +40,7 @@ pub(crate) fn effective_mode(snapshot: &Snapshot, most: MaxMode, now: Timestamp)
     Some(limited_mode(snapshot.spec()?.mode, most))
 }
 
-/// A spec in the form that evaluations use. It is compiled once per generation.
+/// A spec in the form that evaluations use. It is compiled after each edit.
 #[derive(Debug, Clone)]
 pub(crate) struct CompiledSpec {
     /// The input for the core's decision.
@@ -146,8 +147,8 @@ pub(crate) struct QueryMetric {
 }
 
 impl CompiledSpec {
-    /// Compiles a spec, and raises its interval to at least `min_interval`.
-    pub(crate) fn new(spec: &Spec, min_interval: Duration) -> Result<Self, SpecError> {
+    /// Compiles a spec, and raises its interval to at least `min_interval`. `lint_ignore` lists the silenced rules.
+    pub(crate) fn new(spec: &Spec, lint_ignore: &str, min_interval: Duration) -> Result<Self, SpecError> {
         // Share a response for less than half an interval, so that no evaluation gets the response of the previous one.
         let shared_for = MAX_SHARED_AGE.min(Duration::from_secs(spec.interval_seconds.unsigned_abs().into()) / 3);
         let compile = |metric| CompiledMetric::new(metric, spec, shared_for);
@@ -175,14 +176,22 @@ impl CompiledSpec {
         let cap = spec.max_replicas_from.as_ref();
         let cap = cap.map(|cap| QueryMetric::limiting(spec, "maxReplicasFrom", &cap.query, source, None));
         let (mut likely, mut flaws) = (Vec::new(), Vec::new());
-        for (is_likely, message) in queries().filter_map(|metric| mistake(metric, &policy)) {
+        let mut rules = BTreeSet::new();
+        for (rule, is_likely, message) in queries().filter_map(|metric| mistake(metric, &policy, lint_ignore)) {
             if is_likely {
+                rules.insert(rule);
                 likely.push(message);
             } else {
                 flaws.push(message);
             }
         }
         if !likely.is_empty() {
+            let rules = Vec::from_iter(rules).join(",");
+            // After the first mistake, because a long message is clipped.
+            likely.insert(
+                1,
+                format!("to silence a false warning, annotate with {LINT_IGNORE}={rules}"),
+            );
             flaws.insert(0, likely.join("; "));
         }
         Ok(Self {
@@ -265,10 +274,10 @@ impl CompiledSpec {
     }
 }
 
-/// Returns whether the mistake in a query is likely, and its message with the remedy (R45).
-fn mistake(metric: &QueryMetric, policy: &Policy) -> Option<(bool, String)> {
+/// Returns the rule of `lint` for the mistake in a query, whether it is likely, and its message with the remedy (R45).
+fn mistake(metric: &QueryMetric, policy: &Policy, lint_ignore: &str) -> Option<(&'static str, bool, String)> {
     /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
-    const LONGEST_QUERY: usize = 600;
+    const LONGEST_QUERY: usize = 500;
     let name = &metric.name;
     let own = policy.metrics.iter().find(|it| it.name == *name);
     let used = QueryUse {
@@ -278,13 +287,22 @@ fn mistake(metric: &QueryMetric, policy: &Policy) -> Option<(bool, String)> {
         picks_series: metric.query.pick().is_some(),
     };
     let range = advised_range(None, metric.checks.interval);
-    let mut found = used.raw_counter(None, range).or_else(|| used.wrong_target())?;
+    let all = [
+        ("CounterWithoutRate", used.raw_counter(None, range)),
+        ("UnreachableTarget", used.wrong_target()),
+    ];
+    let (rule, mut found) = all
+        .into_iter()
+        .filter(|(rule, _)| !ignored_rules(lint_ignore).any(|word| word.eq_ignore_ascii_case(rule)))
+        .filter_map(|(rule, found)| Some((rule, found?)))
+        .min_by_key(|(_, found)| !found.is_likely)?;
     if let Remedy::Query { query, .. } = &mut found.remedy
         && query.len() > LONGEST_QUERY
     {
         "what kubectl mas lint suggests".clone_into(query);
     }
     Some((
+        rule,
         found.is_likely,
         format!("in metric {name}, {}: {}", found.message, found.advice()),
     ))

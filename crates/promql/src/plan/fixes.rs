@@ -3,13 +3,14 @@
 
 use std::time::Duration;
 
+use promql_parser::label::{MatchOp, Matcher};
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{BinaryExpr, Call, Expr, MatrixSelector, NumberLiteral, ParenExpr, parse};
 use promql_parser::util::display_duration;
 
 use super::counter::{counter, raw_metric};
 use super::literals::MaskedQuery;
-use super::rewrite::parts;
+use super::rewrite::{parts, visit};
 use super::total::total;
 
 /// A fix for a common mistake in a query.
@@ -21,6 +22,8 @@ pub enum Fix {
     Rate(Duration),
     /// Replaces a mean over pods with their total.
     Total,
+    /// Adds `container!=""` to cAdvisor's selectors. cAdvisor also exports each pod's total, which doubles a sum.
+    Containers,
     /// Removes `or vector(0)`.
     Zero,
 }
@@ -47,6 +50,7 @@ pub(super) fn apply(text: &str, fixes: &[Fix]) -> Option<String> {
                 take_rates(&mut after, &name, range);
             }
             Fix::Total => after = total(&after).unwrap_or(after),
+            Fix::Containers => visit(&mut after, |part| select_containers(part, &query)),
             Fix::Zero => drop_zeros(&mut after),
         }
     }
@@ -88,6 +92,25 @@ fn take_rates(part: &mut Expr, name: &str, range: Duration) {
         for inner in parts(part) {
             take_rates(inner, name, range);
         }
+    }
+}
+
+fn select_containers(part: &mut Expr, query: &MaskedQuery<'_>) {
+    let (Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. })) = part else {
+        return;
+    };
+    let name = vs.name.as_deref().unwrap_or_default();
+    // The network's series belong to the pod, and a recording rule may have dropped the label.
+    let has_label = name.starts_with("container_") && !name.starts_with("container_network_") && !name.contains(':');
+    let is_selected = vs.matchers.matchers.iter().any(|it| match (it.name.as_str(), &it.op) {
+        ("container", MatchOp::NotEqual) => matches!(query.literal(&it.value), Some("\"\"" | "''")),
+        ("container", MatchOp::Equal | MatchOp::Re(_)) | ("container_name" | "pod_name", _) => true,
+        _ => false,
+    });
+    if has_label && !is_selected {
+        vs.matchers
+            .matchers
+            .push(Matcher::new(MatchOp::NotEqual, "container", ""));
     }
 }
 
@@ -148,6 +171,16 @@ mod tests {
             ),
             (Fix::Rate(LONG), "sum(rate(a_total[1m]))", None),
             (Fix::Rate(LONG), "sum(served)", Some("sum(rate(served[2m]))")),
+            (Fix::Containers, "container_a", Some(r#"container_a{container!=""}"#)),
+            (
+                Fix::Containers,
+                "container_a{container!='POD'}",
+                Some(r#"container_a{container!="",container!='POD'}"#),
+            ),
+            (Fix::Containers, "container_a{container!=''}", None),
+            (Fix::Containers, "container_a{container='app'}", None),
+            (Fix::Containers, "container_a{pod_name='web'}", None),
+            (Fix::Containers, "rate(container_network_receive_bytes_total[2m])", None),
             (Fix::Zero, "sum(a) OR on() vector(0)", Some("sum(a)")),
             (Fix::Zero, "sum(a or (vector(0))) * 2", Some("sum(a) * 2")),
             (Fix::Zero, "sum(a{b=\"or vector(0)\"}) or vector(1)", None),

@@ -1,25 +1,11 @@
 //! Rewrites a mean over pods as their total, in the same unit, so that the target value stays valid.
 
 use promql_parser::parser::token::{T_SUM, TokenType};
-use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{AggregateExpr, Expr, LabelModifier};
 
-use super::mean::is_mean;
+use super::load::{Aggregation, PROPORTIONAL, counts_pods, is_constant, load};
 use super::rewrite::parts;
 use super::shape::any_part;
-
-/// The functions whose result grows in proportion to their argument, apart from rounding.
-const PROPORTIONAL: [&str; 9] = [
-    "avg_over_time",
-    "max_over_time",
-    "min_over_time",
-    "last_over_time",
-    "ceil",
-    "floor",
-    "round",
-    "scalar",
-    "vector",
-];
 
 /// Returns the total, or `None` if the expression is not a mean, or is a ratio.
 pub(super) fn total(mean: &Expr) -> Option<Expr> {
@@ -49,25 +35,15 @@ pub(super) fn total(mean: &Expr) -> Option<Expr> {
     Some(result)
 }
 
+fn is_mean(part: &Expr) -> bool {
+    super::mean::is_mean(part) || matches!(load(part), Some((Aggregation::Mean, _)))
+}
+
 fn is_ratio(part: &Expr) -> bool {
-    matches!(part, Expr::Binary(binary) if binary.op.to_string() == "/" && binary.rhs.value_type() == ValueType::Vector)
+    matches!(part, Expr::Binary(binary) if binary.op.to_string() == "/" && !is_constant(&binary.rhs))
 }
 
 fn is_by_pod(part: &Expr) -> bool {
     matches!(part, Expr::Aggregate(AggregateExpr { modifier: Some(LabelModifier::Include(by)), .. })
         if by.labels.iter().any(|label| label.contains("pod") || label == "instance"))
-}
-
-fn counts_pods(divisor: &Expr) -> bool {
-    match divisor {
-        Expr::Aggregate(aggregate) => aggregate.op.to_string() == "count" || counts_pods(&aggregate.expr),
-        Expr::Paren(inner) => counts_pods(&inner.expr),
-        Expr::Binary(binary) => binary.op.is_comparison_operator() && counts_pods(&binary.lhs),
-        Expr::Call(call) => call.func.name == "clamp_min" && call.args.args.first().is_some_and(|it| counts_pods(it)),
-        Expr::VectorSelector(selector) => selector
-            .name
-            .as_ref()
-            .is_some_and(|name| name == "up" || name.contains("_replicas") || name.starts_with("kube_pod_status_")),
-        _ => false,
-    }
 }

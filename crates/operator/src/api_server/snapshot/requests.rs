@@ -2,11 +2,12 @@
 
 use autoscaler_api::annotations;
 use autoscaler_api::conditions::clip;
+use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 
-/// The requests that the user makes through annotations (R38, M6, M10, M14a).
+/// The requests that the user makes through annotations (R38, R45, M6, M10, M14a).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Requests {
     /// The ID of the operation to abort.
@@ -17,6 +18,8 @@ pub(crate) struct Requests {
     pub forget: Vec<String>,
     /// The end of a temporary pause, or the annotation's text if that is not a time.
     pub paused_until: Option<Result<Timestamp, String>>,
+    /// The list of silenced rules, as written.
+    pub lint_ignore: String,
 }
 
 impl Requests {
@@ -28,6 +31,7 @@ impl Requests {
             retry: written(annotations::RETRY),
             forget: written(annotations::FORGET).map(names).unwrap_or_default(),
             paused_until: written(annotations::PAUSED_UNTIL).map(|text| text.parse().or(Err(text))),
+            lint_ignore: written(LINT_IGNORE).unwrap_or_default(),
         }
     }
 

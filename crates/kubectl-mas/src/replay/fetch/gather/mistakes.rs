@@ -1,7 +1,7 @@
 //! Finds a mistake in a query that would make every other diagnosis wrong (R45).
 
 use autoscaler_promql::archive::Archive;
-use autoscaler_promql::mistakes::{QueryMistake, Remedy, advised_range};
+use autoscaler_promql::mistakes::{QueryMistake, advised_range};
 use jiff::Timestamp;
 
 use crate::autoscaler::Autoscaler;
@@ -25,8 +25,8 @@ pub(in crate::replay) async fn find(
         if autoscaler.has_own_query(metric)
             && let Some(found) = raw_counter(archive, autoscaler, metric, loads)
                 .await
+                .filter(|found| found.is_likely)
                 .or_else(|| used.wrong_target().filter(|_| checks_target))
-            && (found.is_likely || found.remedy == Remedy::AverageValue)
         {
             return Some((metric.name().to_owned(), found));
         }

@@ -1,0 +1,119 @@
+//! Detects what a query measures and how it aggregates that, through factors, smoothing, filters and defaults (R45).
+
+use promql_parser::parser::{BinaryExpr, Expr, MatrixSelector, ParenExpr, SubqueryExpr};
+
+use crate::metric_names::{CONCURRENCY, QUEUES, RATIOS, has_word, is_duration, is_recorded_rate};
+
+/// The functions whose result grows in proportion to their argument, apart from rounding.
+pub(super) const PROPORTIONAL: [&str; 9] = [
+    "avg_over_time",
+    "max_over_time",
+    "min_over_time",
+    "last_over_time",
+    "ceil",
+    "floor",
+    "round",
+    "scalar",
+    "vector",
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Aggregation {
+    Series,
+    Total,
+    Mean,
+    /// One of the series, such as the largest.
+    Extreme,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Measure {
+    Rate,
+    Ratio,
+    Duration,
+    /// A gauge of connections, or of requests in progress.
+    Concurrency,
+    Other,
+}
+
+/// Returns `None` for a result such as a quantile or a difference.
+pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
+    match expression {
+        Expr::Paren(ParenExpr { expr }) | Expr::Subquery(SubqueryExpr { expr, .. }) => load(expr),
+        Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
+            let measure = match vs.name.as_deref().unwrap_or_default() {
+                name if is_duration(name) => Measure::Duration,
+                name if has_word(name, &RATIOS) => Measure::Ratio,
+                name if is_recorded_rate(name) => Measure::Rate,
+                name if has_word(name, &CONCURRENCY) && !has_word(name, &QUEUES) => Measure::Concurrency,
+                _ => Measure::Other,
+            };
+            Some((Aggregation::Series, measure))
+        }
+        Expr::Call(call) => {
+            let inner = load(call.args.args.first()?)?;
+            match call.func.name {
+                "rate" | "irate" | "increase" => Some((inner.0, Measure::Rate)),
+                name => (PROPORTIONAL.contains(&name) || name.starts_with("clamp")).then_some(inner),
+            }
+        }
+        Expr::Aggregate(aggregate) => {
+            let (inner, measure) = load(&aggregate.expr)?;
+            let has_one_series = matches!(&*aggregate.expr, Expr::Aggregate(it) if it.modifier.is_none());
+            let aggregation = match aggregate.op.to_string().as_str() {
+                "sum" | "avg" if has_one_series => inner,
+                "sum" => Aggregation::Total,
+                "avg" => Aggregation::Mean,
+                "max" | "min" | "quantile" => Aggregation::Extreme,
+                _ => return None,
+            };
+            Some((aggregation, measure))
+        }
+        Expr::Binary(binary) => combined(binary),
+        Expr::Unary(_) | Expr::NumberLiteral(_) | Expr::StringLiteral(_) | Expr::Extension(_) => None,
+    }
+}
+
+fn combined(binary: &BinaryExpr) -> Option<(Aggregation, Measure)> {
+    let BinaryExpr { op, lhs, rhs, modifier } = binary;
+    let is_join = modifier.as_ref().is_some_and(|it| it.card.labels().is_some());
+    match op.to_string().as_str() {
+        "*" | "+" | "/" if is_constant(rhs) => load(lhs),
+        "*" | "+" if is_constant(lhs) => load(rhs),
+        "*" if is_join => load(lhs).filter(|(aggregation, _)| *aggregation == Aggregation::Series),
+        "+" => load(lhs).filter(|left| load(rhs) == Some(*left)),
+        "/" => match load(lhs)? {
+            (Aggregation::Total, measure) if counts_pods(rhs) => Some((Aggregation::Mean, measure)),
+            _ => Some((Aggregation::Series, Measure::Ratio)),
+        },
+        _ if op.is_set_operator() || op.is_comparison_operator() && !binary.return_bool() => load(lhs),
+        _ => None,
+    }
+}
+
+pub(super) fn is_constant(part: &Expr) -> bool {
+    match part {
+        Expr::NumberLiteral(_) => true,
+        Expr::Paren(inner) => is_constant(&inner.expr),
+        Expr::Binary(binary) => is_constant(&binary.rhs) && is_constant(&binary.lhs),
+        Expr::Call(call) => call.args.args.iter().all(|it| is_constant(it)),
+        _ => false,
+    }
+}
+
+pub(super) fn counts_pods(divisor: &Expr) -> bool {
+    match divisor {
+        Expr::Aggregate(aggregate) => aggregate.op.to_string() == "count" || counts_pods(&aggregate.expr),
+        Expr::Paren(inner) => counts_pods(&inner.expr),
+        Expr::Binary(binary) => binary.op.is_comparison_operator() && counts_pods(&binary.lhs),
+        Expr::Call(call) => {
+            ["clamp_min", "scalar"].contains(&call.func.name)
+                && call.args.args.first().is_some_and(|it| counts_pods(it))
+        }
+        Expr::VectorSelector(selector) => selector
+            .name
+            .as_ref()
+            .is_some_and(|name| name == "up" || name.contains("_replicas") || name.starts_with("kube_pod_status_")),
+        _ => false,
+    }
+}
