@@ -324,7 +324,8 @@ async fn time_of_a_scale_up_on_latency_with_the_guides_manifest() {
     let compare = async |(pods, needed, unready): (u32, u32, u32), scrape: u32| {
         let is_small = (pods, needed, unready) == SMALL_RISE;
         let (calm, busy) = if is_small {
-            (load_of(pods), 1.2 * load_of(pods))
+            // Nearer to saturation, the result can pass twice the target value before the first new pod is Ready.
+            (380.0, 456.0)
         } else {
             (CALM / 3.0 * f64::from(pods), load_of(needed))
         };
