@@ -128,7 +128,7 @@ pub struct MetricAutoscalerStatus {
 
     /// The state that the operator keeps between membership operations. In an operation, one member leaves or joins, or
     /// the other members forget a member whose pod is gone. Absent without spec.membership.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub membership: Option<MembershipStatus>,
 
     /// The earliest time at which a delayed change can be made. Absent if no change is delayed, or if the end of the
