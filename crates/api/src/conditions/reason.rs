@@ -116,7 +116,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SUSPICIOUS_QUERY,
-        "A query seems to read a counter without a rate, or averageValue divides a quantile or a mean of rates. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec.",
+        "A query seems to read a counter without a rate, or not to suit the type of its target. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
     ),
     (
         METRIC_NEVER_SEEN,
@@ -507,8 +507,8 @@ reasons! {
          with lookBackSeconds), or raise both --query-timeout and intervalSeconds.";
     /// The query returns no series, or a metrics API returns no sample.
     METRIC_MISSING = "MetricMissing", CANNOT_DECIDE,
-        "Check the labels in the query, and whether Prometheus scrapes the workload. If an empty result means no load, set \
-         whenMissing: Zero.";
+        "Check the labels in the query, and whether Prometheus scrapes the workload. For a quantile, add le to its \
+         sum by. If an empty result means no load, set whenMissing: Zero.";
     /// The query returns NaN or an infinite value.
     METRIC_NOT_A_NUMBER = "MetricNotANumber", CANNOT_DECIDE,
         "The usual cause is a division by zero. Change the query to avoid it, or set whenNaN: Zero.";
