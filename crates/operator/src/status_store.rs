@@ -102,7 +102,7 @@ async fn record_result(
         stored.mark_gone();
         return StatusWrite::NotAccepted;
     }
-    if stored.note_cause(&error.to_string()) {
+    if stored.record_error_if_new(&error.to_string()) {
         let Snapshot { namespace, name, .. } = snapshot;
         tracing::warn!(%namespace, %name, category, %error, "failed to write status");
     }
@@ -147,9 +147,9 @@ async fn apply(
     let mut whole = stored.whole(next);
     whole.operator_lease = Some(context.settings.lease.clone());
     match patch(context, snapshot, stored, json!(whole)).await {
-        // Scaling needs none of these fields, so a CRD that lacks only them must not stop the autoscaler.
+        // Scaling works without these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
-            if stored.note_cause(CRD_IS_OUTDATED) {
+            if stored.record_error_if_new(CRD_IS_OUTDATED) {
                 tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, %error, "{CRD_IS_OUTDATED}");
             }
             let mut next = json!(next);
@@ -161,7 +161,7 @@ async fn apply(
         }
         // A status that only reports an outdated CRD omits the rejected fields, so its cause remains.
         Ok(version) if stored.outdated_crd.is_none() => {
-            stored.clear_causes();
+            stored.clear_logged_errors();
             Ok(version)
         }
         result => result,

@@ -200,7 +200,7 @@ impl StoredStatus {
     }
 
     /// Records the cause of a failed write, and returns whether it has yet to be logged.
-    pub(crate) fn note_cause(&mut self, cause: &str) -> bool {
+    pub(crate) fn record_error_if_new(&mut self, cause: &str) -> bool {
         if self.logged.iter().any(|logged| logged == cause) {
             return false;
         }
@@ -210,7 +210,7 @@ impl StoredStatus {
     }
 
     /// Forgets the causes of failed writes, so that one that returns is logged again.
-    pub(crate) fn clear_causes(&mut self) {
+    pub(crate) fn clear_logged_errors(&mut self) {
         self.logged = Vec::new();
     }
 

@@ -19,7 +19,8 @@ use crate::membership;
 use crate::report::report_membership_check;
 
 /// Makes an evaluation's result the goal of membership operations, and runs a check if one is due. Without
-/// `spec.membership`, it only cleans up after the removal of that field.
+/// `spec.membership`, it only cleans up after the removal of that field. Also removes from `acted` the limits that
+/// operations skip (M20).
 pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &mut Acted) {
     let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
     let intent = intent_of(undecided, acted);
@@ -49,12 +50,17 @@ fn drop_skipped_limits(decided: &mut Decided, goal: Replicas) {
         && let Some(free) = decided.free.take()
     {
         decided.decision = *free;
+        // The limits apply again beyond the goal.
+        let decision = &mut decided.decision;
+        if let Some(direction) = Direction::between(decision.current, goal) {
+            decision.desired = direction.nearer(goal, decision.desired);
+        }
     }
 }
 
 /// Hides the `Ready` condition of the leaving member from per-pod queries, so that its own sample counts. A drain can
 /// make the pod unready. It would then count as at the target value (R10), which would abort its leave (M5).
-pub(super) fn count_leaver(seen: &mut Seen, leaver: &Member) {
+pub(super) fn ignore_leaver_readiness(seen: &mut Seen, leaver: &Member) {
     let Some(mut pods) = seen.observation.pods.clone() else {
         return;
     };

@@ -14,6 +14,10 @@ pub(super) async fn find<S: Store>(
     checked: &Checked,
     context: &ProbeContext,
 ) -> Result<Vec<Cause>, Failure> {
+    // With `spec.membership`, the load that is assumed for a leaving member would abort its leave (M5).
+    if !context.can_estimate {
+        return Ok(Vec::new());
+    }
     let mut causes = Vec::from_iter(unready_replicas(store, selectors, context).await?);
     for selected in selectors.iter().filter(|selected| !selected.leaf.lingers) {
         let with_data = selected.pods_with_data();
