@@ -109,6 +109,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
                 Some(_) | None => Effect::Held,
             };
             if matches!(effect, Effect::Scaled { .. }) {
+                // The write has ended the tool's ownership. `target.applied_by` stays, because the Warning names it.
                 decided.seen.tool_ownership = None;
             }
             Acted::Decided { decided, effect }
@@ -147,6 +148,7 @@ fn max_queue_wait(decision: &Decision) -> Duration {
 fn attempt_for_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
     ScaleAttempt {
         target_uid: seen.target.uid.clone(),
+        taken_from: seen.target.applied_by.clone(),
         from,
         to,
         at: seen.now,
@@ -159,6 +161,7 @@ fn attempt_for_restoration(target: &TargetView, Restoration { change, at }: Rest
     let why = explain::corrected(change);
     ScaleAttempt {
         target_uid: target.uid.clone(),
+        taken_from: None,
         from: change.from,
         to: change.to,
         at,

@@ -348,6 +348,7 @@ fn unfinished(membership: &MembershipState, status: &MetricAutoscalerStatus, now
     }
     Some(ScaleAttempt {
         target_uid: operation.target.clone(),
+        taken_from: None,
         from,
         to,
         at: now,

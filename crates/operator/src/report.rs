@@ -23,7 +23,7 @@ use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
-use crate::workload::scale_target::HAND_OVER;
+use crate::workload::scale_target::OWNERSHIP_REMEDY;
 use status::ConditionChange;
 
 /// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
@@ -223,7 +223,7 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     if let Some(decided) = acted.decided()
         && let Some(reset) = status::reset(decided)
     {
-        let message = decided.seen.target.with_hand_over(reset);
+        let message = decided.seen.target.with_ownership_remedy(reset);
         events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), message));
     }
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
@@ -232,18 +232,22 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     if let Effect::Scaled { from, to } = acted.effect() {
         events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
         events.extend(busy_pods_removed(acted));
-        events.extend(taken_over(acted));
     }
+    events.extend(taken_over(autoscaler, acted));
     events.extend(never_seen(autoscaler, acted));
     keep_events(context, autoscaler, events, acted.at());
 }
 
 /// Returns a warning event if a scale write has ended a tool's ownership of `spec.replicas` (R22).
-fn taken_over(acted: &Acted) -> Option<EventNote> {
-    let tool = acted.decided()?.seen.target.applied_by.as_ref()?;
+fn taken_over(autoscaler: &Autoscaler, acted: &Acted) -> Option<EventNote> {
+    let tool = match &autoscaler.memory.confirmed {
+        Some(attempt) => attempt.taken_from.as_ref()?,
+        None if matches!(acted.effect(), Effect::Scaled { .. }) => acted.decided()?.seen.target.applied_by.as_ref()?,
+        None => return None,
+    };
     let message = format!(
         "the operator took spec.replicas over from {tool}, whose next apply will fail with a conflict or reset the \
-         replica count: {HAND_OVER}"
+         replica count: {OWNERSHIP_REMEDY}"
     );
     Some(EventNote::condition(
         false,

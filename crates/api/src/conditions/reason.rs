@@ -258,7 +258,7 @@ reasons! {
     /// Contended).
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
-         the target never scales down.";
+         the target never scales down. If a tool owns spec.replicas, follow the message of the Ready condition.";
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,

@@ -15,6 +15,8 @@ const MAX_IN_FLIGHT: SignedDuration = SignedDuration::from_secs(90);
 pub(crate) struct ScaleAttempt {
     /// The UID of the target.
     pub target_uid: String,
+    /// The tool whose ownership of `spec.replicas` the write ends (R22).
+    pub taken_from: Option<String>,
     /// The replica count that the decision was based on.
     pub from: Replicas,
     /// The replica count that the write requested.
@@ -88,6 +90,7 @@ mod tests {
         let [from, to, known, found] = [2, 5, known, found].map(Replicas::new);
         let attempt = ScaleAttempt {
             target_uid: "t-1".to_owned(),
+            taken_from: None,
             from,
             to,
             at: at(0),

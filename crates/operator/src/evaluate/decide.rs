@@ -26,7 +26,7 @@ pub(crate) struct Decided {
     /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
     /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
-    /// Whether a scale-down is due, but blocked because a tool owns `spec.replicas` (R22).
+    /// Whether a scale-down is wanted, but blocked because a tool owns `spec.replicas` (R22).
     pub is_held_for_tool: bool,
     /// The inputs of the decision.
     pub seen: Box<Seen>,
@@ -60,7 +60,9 @@ impl Decided {
             Box::new(inputs.decide(&mut seen.details.clone(), forecast))
         });
         // Unlike the core's locks, this also holds a count above `maxReplicas`, which the tool would only restore.
-        let is_scale_down = decision.desired < decision.current || decision.trail.removal.is_some();
+        let is_pending =
+            decision.next_change.is_some() && decision.merged().is_some_and(|(_, wanted)| wanted < decision.current);
+        let is_scale_down = decision.desired < decision.current || is_pending || decision.trail.removal.is_some();
         let is_held_for_tool = is_scale_down && seen.mode == Mode::Active && seen.tool_ownership.is_some();
         if is_held_for_tool {
             decision.desired = decision.current;

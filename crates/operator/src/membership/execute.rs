@@ -364,6 +364,7 @@ fn report_scale_write(
         ScaleWrite::Unknown => {
             parts.outcome.unconfirmed = Some(ScaleAttempt {
                 target_uid: check.live.target.uid.clone(),
+                taken_from: None,
                 from,
                 to,
                 at: now,

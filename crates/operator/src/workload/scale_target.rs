@@ -34,7 +34,7 @@ pub(crate) use rollout::rolls;
 use scale::TargetApi;
 pub(crate) use scale::{ScaleOutcome, compare_and_swap, only_at_version, patch_scale, replicas_of};
 pub(crate) use view::{Shape, TargetView, last_progress, with_default_deadline};
-pub(crate) use writers::HAND_OVER;
+pub(crate) use writers::OWNERSHIP_REMEDY;
 
 /// The initial retry delay after a discovery request has failed. It doubles up to [`UNUSABLE_KIND_RETRY`].
 const DISCOVERY_RETRY: Duration = Duration::from_secs(5);

@@ -10,7 +10,7 @@ use super::{Input, Obstacle};
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
 use crate::workload::conflicts::{Conflict, Writer};
-use crate::workload::scale_target::{HAND_OVER, TargetView};
+use crate::workload::scale_target::{OWNERSHIP_REMEDY, TargetView};
 
 /// Fails if another writer controls the target's replicas. If another autoscaler only enforces its minimum and maximum,
 /// narrows the bounds in `spec` to fit within them.
@@ -155,7 +155,7 @@ pub(super) fn tool_ownership(input: &Input<'_>, target: &TargetView) -> Option<S
         "does not scale it"
     };
     Some(format!(
-        "{tool} applies spec.replicas of {kind} {name}, so an active autoscaler {consequence}: {HAND_OVER}"
+        "{tool} applies spec.replicas of {kind} {name}, so an active autoscaler {consequence}: {OWNERSHIP_REMEDY}"
     ))
 }
 
@@ -178,7 +178,7 @@ pub(in crate::evaluate) fn contended(
     if target.last_set_by.is_some() {
         memory.contender.clone_from(&target.last_set_by);
     }
-    let contended = target.with_hand_over(explain::contended(contention, memory.contender.as_deref()));
+    let contended = target.with_ownership_remedy(explain::contended(contention, memory.contender.as_deref()));
     let message = match restoration {
         Some(due) => format!("{contended}; {}", explain::restoration(due)),
         None => contended,

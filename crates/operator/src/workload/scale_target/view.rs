@@ -9,7 +9,7 @@ use kube::core::{DynamicObject, Selector};
 use serde_json::Value;
 
 use super::rollout::rolls;
-use super::writers::{HAND_OVER, Owner, applied_by, last_set_by, writes_workload};
+use super::writers::{OWNERSHIP_REMEDY, Owner, applied_by, last_set_by, writes_workload};
 
 /// The default `progressDeadlineSeconds` of a Deployment. It is also used for StatefulSets, which have no such field.
 const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
@@ -20,6 +20,10 @@ const LONGEST_DEADLINE: SignedDuration = SignedDuration::from_hours(1);
 
 /// The cached fields of a scale target.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent facts about the target"
+)]
 pub(crate) struct TargetView {
     /// The category of the target's kind, which determines the fields that are available.
     pub shape: Shape,
@@ -98,10 +102,10 @@ impl TargetView {
         }
     }
 
-    /// Appends [`HAND_OVER`] to a message about another writer, if that writer is the sole owner of `spec.replicas`.
-    pub(crate) fn with_hand_over(&self, message: String) -> String {
+    /// Appends [`OWNERSHIP_REMEDY`] to a message about another writer, if that writer is the sole owner of `spec.replicas`.
+    pub(crate) fn with_ownership_remedy(&self, message: String) -> String {
         if self.applied_by.is_some() {
-            format!("{message}; {HAND_OVER}")
+            format!("{message}; {OWNERSHIP_REMEDY}")
         } else {
             message
         }

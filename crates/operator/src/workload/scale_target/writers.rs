@@ -10,8 +10,8 @@ const AUTOSCALER_CLASS: &str = "/autoscalerClass";
 
 /// The remedy for a tool that applies `spec.replicas`. If the field's only owner omits it, the count falls to 1, so a
 /// manual change must end that ownership first.
-pub(crate) const HAND_OVER: &str = "to keep the pods, suspend any automatic sync, add one replica by hand, and then \
-    remove replicas from the manifest (docs/guide/gitops.md)";
+pub(crate) const OWNERSHIP_REMEDY: &str = "to keep the pods, first suspend any automatic sync, add one replica by hand, and then \
+    remove spec.replicas from the manifest (docs/guide/gitops.md)";
 
 /// A controller that owns a target and sets its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
