@@ -106,8 +106,9 @@ impl QueryUse<'_> {
         };
         let is_of_one_series =
             !self.is_per_pod && self.query.plan().is_ok_and(|it| matches!(it.load, Some((Extreme, _))));
-        let is_named_like_gauge =
-            name.ends_with("_total") && (has_word(&name, &QUEUES) || has_word(&name, &["active"]));
+        let is_named_like_gauge = name.ends_with("_total")
+            && (has_word(&name, &QUEUES) || has_word(&name, &["active"]))
+            && !has_word(&name, &["processed", "completed"]);
         // The old target value would scale down.
         let target = self.target.map(|kind| match kind {
             _ if is_of_one_series => {
@@ -152,7 +153,9 @@ impl QueryUse<'_> {
                 "the query returns a quantile, and averageValue divides it by the replica count",
                 ("it is a latency", Remedy::Value),
             ),
-            (TargetKind::AverageValue, Some((Total, _))) => return None,
+            (TargetKind::AverageValue, Some((Total, _) | (Extreme, Measure::Concurrency | Measure::Other))) => {
+                return None;
+            }
             (TargetKind::AverageValue, load) if plan.is_mean || matches!(load, Some((Mean, _))) => (
                 "the query returns an average, and averageValue divides it by the replica count again",
                 self.divided_mean(plan),
@@ -187,9 +190,14 @@ impl QueryUse<'_> {
         let is_latency = plan.latency_range.is_some() || plan.leaves.iter().any(|it| is_duration(it.selector.name()));
         // A mean of something unknown, such as a difference, counts as one of a gauge.
         let has_total = !is_latency && self.query.with_fixes(&[Fix::Total]).is_some();
-        match plan.load.or(has_total.then_some((Mean, Measure::Other))) {
+        let load = if plan.load.is_none() && has_total {
+            Some((Mean, Measure::Other))
+        } else {
+            plan.load
+        };
+        match load {
             Some((Mean | Extreme, Measure::Rate)) => ("it is a mean over the target's pods", self.total(KEEP)),
-            Some((Mean | Extreme, Measure::Concurrency | Measure::Other)) => (
+            Some((Mean, Measure::Concurrency | Measure::Other)) => (
                 "it is the mean load of the target's pods (for copies of one total, use max; for a latency, use value)",
                 self.total(KEEP),
             ),
@@ -201,7 +209,7 @@ impl QueryUse<'_> {
                 },
             ),
             Some(_) | None => (
-                "it is a latency or a ratio (for a mean over pods, query their sum; for copies of one total, use max)",
+                "it is a latency or a ratio (for a mean or a utilization of the pods, query the sum of their values; for copies of one total, use max)",
                 Remedy::Value,
             ),
         }
@@ -252,6 +260,9 @@ mod tests {
             ("max(sum by (pod) (rate(a_total[2m])))", Value),
             ("max(rate(a_total[2m]))", AverageValue),
             ("max(work_queue_depth)", AverageValue),
+            ("max(avg by (queue) (queue_depth))", AverageValue),
+            ("avg(job:errors_per_requests:rate5m)", Value),
+            ("sum(rate(cpu_total[2m])) / count(node_cpu_seconds_total)", Value),
             ("avg(sum(rate(a_total[2m])))", AverageValue),
             ("avg(a) * count(up)", AverageValue),
             ("sum(a) / max(capacity)", AverageValue),
@@ -306,6 +317,7 @@ mod tests {
             ("avg(work_queue_depth{namespace='shop'})", AverageValue, true),
             ("avg(vllm:num_requests_waiting{namespace='shop'})", AverageValue, true),
             ("sum(jobs_pending_total{namespace='shop'})", AverageValue, false),
+            ("sum(queue_jobs_processed_total)", AverageValue, true),
             ("sum(queue_wait_seconds_sum)", AverageValue, true),
             (
                 "avg(rate(container_cpu_usage_seconds_total{namespace='shop', pod=~'web-.*'}[2m])) * 100",

@@ -291,6 +291,7 @@ fn mistake(metric: &QueryMetric, policy: &Policy, lint_ignore: &str) -> Option<(
         ("CounterWithoutRate", used.raw_counter(None, range)),
         ("UnreachableTarget", used.wrong_target()),
     ];
+    // A likely mistake comes before a hint.
     let (rule, mut found) = all
         .into_iter()
         .filter(|(rule, _)| !ignored_rules(lint_ignore).any(|word| word.eq_ignore_ascii_case(rule)))

@@ -101,10 +101,11 @@ fn select_containers(part: &mut Expr, query: &MaskedQuery<'_>) {
     };
     let name = vs.name.as_deref().unwrap_or_default();
     // The network's series belong to the pod, and a recording rule may have dropped the label.
-    let has_label = name.starts_with("container_") && !name.starts_with("container_network_") && !name.contains(':');
+    let prefixes = ["container_cpu_", "container_memory_", "container_fs_"];
+    let has_label = prefixes.iter().any(|prefix| name.starts_with(prefix)) && !name.contains(':');
     let is_selected = vs.matchers.matchers.iter().any(|it| match (it.name.as_str(), &it.op) {
         ("container", MatchOp::NotEqual) => matches!(query.literal(&it.value), Some("\"\"" | "''")),
-        ("container", MatchOp::Equal | MatchOp::Re(_)) | ("container_name" | "pod_name", _) => true,
+        ("container" | "image" | "name", MatchOp::Equal | MatchOp::Re(_)) | ("container_name" | "pod_name", _) => true,
         _ => false,
     });
     if has_label && !is_selected {
@@ -171,15 +172,21 @@ mod tests {
             ),
             (Fix::Rate(LONG), "sum(rate(a_total[1m]))", None),
             (Fix::Rate(LONG), "sum(served)", Some("sum(rate(served[2m]))")),
-            (Fix::Containers, "container_a", Some(r#"container_a{container!=""}"#)),
             (
                 Fix::Containers,
-                "container_a{container!='POD'}",
-                Some(r#"container_a{container!="",container!='POD'}"#),
+                "container_memory_rss",
+                Some(r#"container_memory_rss{container!=""}"#),
             ),
-            (Fix::Containers, "container_a{container!=''}", None),
-            (Fix::Containers, "container_a{container='app'}", None),
-            (Fix::Containers, "container_a{pod_name='web'}", None),
+            (
+                Fix::Containers,
+                "container_memory_rss{container!='POD'}",
+                Some(r#"container_memory_rss{container!="",container!='POD'}"#),
+            ),
+            (Fix::Containers, "container_memory_rss{container!=''}", None),
+            (Fix::Containers, "container_memory_rss{container='app'}", None),
+            (Fix::Containers, "container_memory_rss{image=''}", None),
+            (Fix::Containers, "container_queue_depth", None),
+            (Fix::Containers, "container_memory_rss{pod_name='web'}", None),
             (Fix::Containers, "rate(container_network_receive_bytes_total[2m])", None),
             (Fix::Zero, "sum(a) OR on() vector(0)", Some("sum(a)")),
             (Fix::Zero, "sum(a or (vector(0))) * 2", Some("sum(a) * 2")),

@@ -17,6 +17,7 @@ pub(super) const PROPORTIONAL: [&str; 9] = [
     "vector",
 ];
 
+/// The way in which a query combines its series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Aggregation {
     Series,
@@ -26,6 +27,7 @@ pub(crate) enum Aggregation {
     Extreme,
 }
 
+/// The kind of quantity that a query returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Measure {
     Rate,
@@ -36,7 +38,7 @@ pub(crate) enum Measure {
     Other,
 }
 
-/// Returns `None` for a result such as a quantile or a difference.
+/// Returns the aggregation and the measure of an expression, or `None` for a result such as a quantile or a difference.
 pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
     match expression {
         Expr::Paren(ParenExpr { expr }) | Expr::Subquery(SubqueryExpr { expr, .. }) => load(expr),
@@ -44,6 +46,7 @@ pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
             let measure = match vs.name.as_deref().unwrap_or_default() {
                 name if is_duration(name) => Measure::Duration,
                 name if has_word(name, &RATIOS) => Measure::Ratio,
+                name if has_word(name, &["per"]) && !has_word(name, &["second", "minute", "pod"]) => Measure::Ratio,
                 name if is_recorded_rate(name) => Measure::Rate,
                 name if has_word(name, &CONCURRENCY) && !has_word(name, &QUEUES) => Measure::Concurrency,
                 _ => Measure::Other,
@@ -103,7 +106,11 @@ pub(super) fn is_constant(part: &Expr) -> bool {
 
 pub(super) fn counts_pods(divisor: &Expr) -> bool {
     match divisor {
-        Expr::Aggregate(aggregate) => aggregate.op.to_string() == "count" || counts_pods(&aggregate.expr),
+        // The node exporter has a series for each core or disk.
+        Expr::Aggregate(aggregate) if aggregate.op.to_string() == "count" => {
+            !aggregate.expr.to_string().starts_with("node_")
+        }
+        Expr::Aggregate(aggregate) => counts_pods(&aggregate.expr),
         Expr::Paren(inner) => counts_pods(&inner.expr),
         Expr::Binary(binary) => binary.op.is_comparison_operator() && counts_pods(&binary.lhs),
         Expr::Call(call) => {

@@ -35,6 +35,7 @@ pub(super) fn total(mean: &Expr) -> Option<Expr> {
     Some(result)
 }
 
+/// Returns whether either detector finds a mean. Only `load` recognizes a division by `scalar(count(…))`.
 fn is_mean(part: &Expr) -> bool {
     super::mean::is_mean(part) || matches!(load(part), Some((Aggregation::Mean, _)))
 }
