@@ -35,8 +35,8 @@ pub struct Observation {
 /// Additional inputs of a decision that only some policies need.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Details {
-    /// For each metric with a target value of type `Utilization`, by name: the target's pods with their resource
-    /// requests.
+    /// The target's pods for each metric that needs other facts than [`Observation::pods`] has, by name. A target value
+    /// of type `Utilization` needs their resource requests, and a query ignores a leaving member's readiness (M5).
     pub pods: BTreeMap<String, Vec<Pod>>,
     /// Whether a query could detect work while the target has no pods (R25), or `None` before the probe.
     pub would_wake: Option<bool>,
