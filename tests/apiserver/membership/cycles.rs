@@ -198,7 +198,7 @@ async fn example_keeps_scaling_after_rebalances_and_an_aborted_leave() {
             cluster
                 .env
                 .exporter
-                .set_rate("vernemq_mqtt_publish_received", rate.into())
+                .set_rate("vernemq_mqtt_publish_received", rate.into());
         },
         move_wait: 8,
     };

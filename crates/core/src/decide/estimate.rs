@@ -1,10 +1,15 @@
 //! Estimates the load of pods that lack data or turned unready. Each counts as one fully loaded replica (R2).
 
+use jiff::SignedDuration;
+
 use super::Pipeline;
 use super::read::Merged;
-use super::remember::WINDOW_DELAY;
 use crate::decision::{MetricStep, Part, Rescale};
 use crate::{Cause, History, Replicas};
+
+/// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
+/// a new pod's wait for its first scrape, and than the replacement of a scrape target.
+pub(super) const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 
 /// The lowest replica counts that a scale-down may reach, given the estimated load. Neither is above the current count.
 #[derive(Debug, Clone, Copy, Default)]

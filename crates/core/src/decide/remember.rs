@@ -1,18 +1,14 @@
 //! Records an evaluation in the history. This happens before the history is used to limit the recommendation (R13 to
 //! R16).
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::Pipeline;
-use super::estimate::Estimate;
+use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
 use crate::{Change, ChangeCause, History, Replicas, Standing};
-
-/// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
-/// a new pod's wait for its first scrape, and than the replacement of a scrape target.
-pub(super) const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 
 impl Pipeline<'_> {
     /// Detects three events: an external change of the replica count, the start of active scaling, and lost history.

@@ -138,9 +138,10 @@ mod tests {
             counts in prop::collection::vec((0..20_u32, 15..20_u32), 1..30),
         ) {
             let loss = after(15, &counts);
-            match loss.encode() {
-                Some(text) => prop_assert_eq!(ReadinessLoss::decode(&text, loss.observed), Some(loss)),
-                None => prop_assert_eq!(loss.within(SignedDuration::MAX), Replicas::ZERO),
+            if let Some(text) = loss.encode() {
+                prop_assert_eq!(ReadinessLoss::decode(&text, loss.observed), Some(loss));
+            } else {
+                prop_assert_eq!(loss.within(SignedDuration::MAX), Replicas::ZERO);
             }
         }
 
