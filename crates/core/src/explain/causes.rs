@@ -115,7 +115,7 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::UnreadyReplicas { count } => hold(
             &format!("{} turned unready, so the query may lack their load", pods(*count)),
-            "when they have been Ready again for the query's lookback",
+            "when they are Ready again, and the query has had time to show it",
         ),
         Cause::FadingRates { selector, pods } => hold(
             &format!(

@@ -3,9 +3,14 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::{Cause, Failure, Replicas};
+use jiff::SignedDuration;
 
 use super::selected::Selected;
 use super::{Checked, ProbeContext, Store, loss};
+
+/// How long a recovered replica counts for a selector without a range. That reads only the newest sample, so the pod
+/// needs only its clients back, and a scrape.
+const GAUGE_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
 
 /// Reports unready replicas and fading rates, for a result that may otherwise cause a scale-down.
 pub(super) async fn find<S: Store>(
@@ -51,7 +56,12 @@ pub(super) async fn unready_replicas<S: Store>(
         let Selected {
             leaf, scope, current, ..
         } = selected;
-        let period = leaf.look_back + leaf.short_offset() + selected.lateness().unwrap_or_default();
+        let recovery = if leaf.over_time {
+            leaf.look_back
+        } else {
+            leaf.look_back.min(GAUGE_RECOVERY)
+        };
+        let period = recovery + leaf.short_offset() + selected.lateness().unwrap_or_default();
         let unready = context.readiness_loss.within(period);
         if unready > count && !(current.pods.is_empty() && store.past_pods(scope).await?.is_empty()) {
             count = unready;
