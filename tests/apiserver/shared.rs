@@ -33,7 +33,7 @@ pub(crate) async fn install(plane: &ControlPlane) {
     }
     let autoscalers: Api<MetricAutoscaler> = Api::all(plane.client_as_admin());
     let one = ListParams::default().limit(1);
-    eventually("the CRD is served", DEADLINE, || autoscalers.list(&one)).await;
+    eventually("the CRD is served", DEADLINE, || autoscalers.list_metadata(&one)).await;
 }
 
 /// Returns the path of the released `MetricAutoscaler` CRD.
