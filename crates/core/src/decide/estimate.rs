@@ -32,10 +32,7 @@ impl Pipeline<'_> {
         let incomplete_since = starts.chain(&stored.incomplete_since).copied().fold(self.now, Ord::min);
         let is_brief = self.now.duration_since(incomplete_since) < WINDOW_DELAY;
         // After a scale-down, the removed pods also count as pods without data. They must not raise the recommendation.
-        let most_to_record = match (stored.changes.last_removal(), stored.shrink.as_slice().last()) {
-            (Some(at), Some(previous)) if self.now.duration_since(at) <= WINDOW_DELAY => previous.max,
-            _ => Replicas::MAX,
-        };
+        let most_to_record = self.limit_after_removal(stored);
 
         let mut estimate = Estimate::default();
         let counts = |step: &&MetricStep| matches!(step.part, Part::Counts | Part::AssumedZero);

@@ -8,7 +8,7 @@ use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
-use crate::{Change, ChangeCause, History, Replicas, Standing};
+use crate::{Cause, Change, ChangeCause, History, Replicas, Standing};
 
 impl Pipeline<'_> {
     /// Detects three events: an external change of the replica count, the start of active scaling, and lost history.
@@ -92,8 +92,13 @@ impl Pipeline<'_> {
             may_scale_down,
         } = *merged;
         let wanted = proposal.unwrap_or(self.current).max(estimate.lasting);
+        let lasting = if may_scale_down {
+            self.without_removed_pods(stored, wanted).max(estimate.lasting)
+        } else {
+            wanted
+        };
         // Record a scheduled minimum too, so that the scale-down window applies when it ends (R32).
-        let held = wanted.max(self.details.scheduled.minimum_replicas(self.policy.bounds));
+        let held = lasting.max(self.details.scheduled.minimum_replicas(self.policy.bounds));
         let is_brief = if may_scale_down {
             estimate.is_brief
         } else {
@@ -128,6 +133,35 @@ impl Pipeline<'_> {
                 .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
         }
         wanted
+    }
+
+    /// Returns the highest recommendation that recently removed pods may cause, which is the previous one.
+    pub(super) fn limit_after_removal(&self, stored: &History) -> Replicas {
+        match (stored.changes.last_removal(), stored.shrink.as_slice().last()) {
+            (Some(at), Some(previous)) if self.now.duration_since(at) <= WINDOW_DELAY => previous.max,
+            _ => Replicas::MAX,
+        }
+    }
+
+    /// Lowers `wanted` if the last samples of removed pods count their load twice (R2a). Otherwise each step of a
+    /// scale-down would restart the window.
+    fn without_removed_pods(&self, stored: &History, wanted: Replicas) -> Replicas {
+        let mut findings = self.details.findings.iter();
+        if !findings.any(|it| matches!(it.cause, Cause::CountedTwice { .. })) {
+            return wanted;
+        }
+        let mut highest = self.limit_after_removal(stored);
+        for (metric, step) in self.policy.metrics.iter().zip(&self.trail.metrics) {
+            let proposal = match (step.target, step.reading.value_for_scale_up()) {
+                (Some(target), Some(corrected)) if step.pods.is_none() && Some(corrected) < step.reading.value() => {
+                    Some(self.propose(metric, target, corrected))
+                }
+                _ => step.proposal,
+            };
+            highest = highest.max(proposal.map_or(Replicas::ZERO, |it| it.replicas));
+        }
+        let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
+        wanted.min(forecasts.fold(highest, Ord::max))
     }
 
     /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).

@@ -20,7 +20,9 @@ impl Pipeline<'_> {
         let counts_down_again = was_held && self.history.sleep.idle_since.is_some();
         // A forecast learns from a reading even while a maximum or a cap holds the count, and may act on it later.
         let is_learned = !self.details.forecasts.is_empty() && (wanted > bounded || self.trail.cap.is_some());
-        let matters = bounded != self.base || is_idle || counts_down_again || is_learned;
+        // The window keeps a higher recommendation, which may come from the samples of removed pods (R2a).
+        let may_be_doubled = wanted > self.limit_after_removal(stored);
+        let matters = bounded != self.base || is_idle || counts_down_again || is_learned || may_be_doubled;
         let is_unverified = matters && read::any_unprobed(self.observation);
         is_unverified || (is_idle && self.would_wake().is_none())
     }
