@@ -72,6 +72,8 @@ impl Cycles<'_> {
         self.scale_up(4).await;
 
         self.begin_scale_down(2).await;
+        // The cooldown applies to a fall beyond the goal of these leaves.
+        (self.set_rate)(TARGET - 1);
         self.wait_current(2, &cluster.left_text(3)).await;
         self.scale_up(3).await;
 
@@ -138,7 +140,8 @@ impl Cycles<'_> {
         .await;
     }
 
-    /// Panics as soon as a status is rejected, or names the cooldown on the way down to two brokers. Never returns.
+    /// Panics as soon as a status is rejected, or names the cooldown or a lower count on the way down to two brokers.
+    /// Never returns.
     async fn watch_status(&self, operator: &Operator) {
         let env = &self.cluster.env;
         loop {
@@ -151,6 +154,7 @@ impl Cycles<'_> {
             if status.operation.is_some_and(|it| it.kind == "Leave") && status.current_replicas > Some(2) {
                 let text = format!("{:?} {:?}", status.summary, status.conditions);
                 assert!(!text.contains("scaleDown cooldown"), "{text}");
+                assert!(status.desired_replicas >= Some(2), "{text}");
             }
         }
     }
