@@ -6,6 +6,7 @@ use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::process::Signal;
 use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
+use rstest::rstest;
 
 use super::Stop;
 use crate::gated::GatedEnv;
@@ -73,12 +74,23 @@ async fn change_that_a_crashed_leader_did_not_record_counts_against_the_scaling_
     assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
+#[rstest]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn scale_write_with_a_lost_response_is_not_repeated() {
+async fn scale_write_with_a_lost_response_is_not_repeated(#[values(false, true)] is_applied: bool) {
     let gated = GatedEnv::closed("no-answer").await;
     let env = &gated.env;
     let (network, operator) = through_a_proxy(env, 900.0).await;
+    if is_applied {
+        // Only a changed value makes the tool the sole owner of the field.
+        for replicas in [1, 2] {
+            let manifest = format!(
+                "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: web}}\nspec: {{replicas: {replicas}}}"
+            );
+            let command = "apply --server-side --force-conflicts --field-manager=argocd -f -";
+            env.typed(command, &manifest).await.unwrap();
+        }
+    }
     let mark = env.mark();
     let spec = three_at_most(env);
     env.apply_autoscaler("web", "Deployment", "web", &spec).await;
@@ -115,6 +127,9 @@ async fn scale_write_with_a_lost_response_is_not_repeated() {
     }
     assert!(status.last_scale_time.is_some());
     assert_eq!(env.events("web", "SuccessfulRescale").await.len(), 1);
+    if is_applied {
+        assert_eq!(env.events("web", "ReplicasTakenOver").await.len(), 1);
+    }
 }
 
 #[tokio::test]
