@@ -196,7 +196,8 @@ async fn suggested_command_patches_an_hpa_whose_manifest_has_no_metrics() {
     assert!(spec["minReplicas"].as_u64().unwrap() < 8, "{spec}");
     assert_eq!(spec["metrics"][0]["resource"]["target"]["averageUtilization"], 90);
 
-    env.typed("replace -f -", &hpa.to_string()).await.unwrap();
+    // Without `--force`, a status write of the HPA controller can cause a conflict.
+    env.typed("replace --force -f -", &hpa.to_string()).await.unwrap();
     let yaml = suggestion["yaml"].as_str().unwrap();
     let merged = env
         .typed("patch hpa web --type=merge --patch-file=/dev/stdin -o json", yaml)
