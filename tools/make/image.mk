@@ -37,7 +37,8 @@ BUILDAH ?= buildah --storage-driver vfs
 BUILD_IMAGE = $(BUILDAH) bud --quiet --isolation chroot --format oci --identity-label=false --timestamp $(TIMESTAMP) \
 	--build-arg VERSION=$(VERSION) --build-arg COMMIT=$(COMMIT)
 CONTEXT := dist/image
-MAX_IMAGE_BYTES := $(shell echo $$((28 << 20)))
+# A tenth above the size of the binary for amd64.
+MAX_IMAGE_BYTES := $(shell echo $$((25 << 20)))
 
 .PHONY: buildah
 buildah:
