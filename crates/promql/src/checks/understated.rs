@@ -56,13 +56,14 @@ pub(super) async fn unready_replicas<S: Store>(
         let Selected {
             leaf, scope, current, ..
         } = selected;
-        let recovery = if leaf.over_time {
-            leaf.look_back
+        let lateness = selected.lateness().unwrap_or_default();
+        let period = if leaf.over_time {
+            leaf.look_back + lateness
         } else {
-            leaf.look_back.min(GAUGE_RECOVERY)
+            // A pod that stops pushing keeps the value that it had while it was unready.
+            (leaf.look_back.min(GAUGE_RECOVERY) + lateness).max(current.oldest.unwrap_or_default())
         };
-        let period = recovery + leaf.short_offset() + selected.lateness().unwrap_or_default();
-        let unready = context.readiness_loss.within(period);
+        let unready = context.readiness_loss.within(period + leaf.short_offset());
         if unready > count && !(current.pods.is_empty() && store.past_pods(scope).await?.is_empty()) {
             count = unready;
         }

@@ -63,6 +63,21 @@ fn r2_unready_pods_that_are_still_scraped_cause_no_scale_down() {
 }
 
 #[test]
+fn r2_gauge_that_was_last_pushed_while_unready_causes_no_scale_down() {
+    let setup = Setup {
+        is_pushed: true,
+        window: seconds(60),
+        ..Setup::default()
+    };
+    let mut world = Monitored::new(&setup, 10, minutes(15), true);
+    world.lose(Unready(3), minutes(2), minutes(1));
+    world.lose(Unscraped(3), minutes(3), minutes(8));
+    assert_eq!(world.run(minutes(15)).min(), Some(10));
+    world.needed = 3;
+    assert_eq!(world.run(minutes(3)).last(), Some(3));
+}
+
+#[test]
 fn r10_fading_rates_of_unscraped_pods_cause_no_scale_down() {
     for loss in [Down(5), Down(8), Unscraped(5)] {
         keeps_ten(Supplier::PerPod, 60, loss, &[(0, 200)]);
