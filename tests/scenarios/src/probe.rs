@@ -146,7 +146,7 @@ impl<'a> Probes<'a> {
         let at_start = scope
             .iter()
             .filter(|series| series.has_sample(at - range + range / 4, range / 4));
-        let stayed_up = &self.targets(true, at - range) - &self.down(at - range + range / 4);
+        let stayed_up = &self.targets(true, at - range) & &self.targets(true, at - range + range / 4);
         let active = &at_start.map(|series| target(&series.labels)).collect() | &stayed_up;
         count(scope.iter().filter(|series| {
             let (supplier, existed) = (target(&series.labels), |ago: &_| series.instant(at - *ago).is_some());

@@ -441,8 +441,8 @@ impl Probe<'_> {
         let samples = |range, ago| self.leaf.function_over_range("count_over_time", range, ago);
         let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
         let down = down_as_it_began(range).map(|ago| self.down(ago)).join(" and ");
-        // A scrape target whose first failure follows the start of the range was still up at that time.
-        let stayed_up = format!("{} == 1 unless {} == 0", self.up(range), self.up(range - range / 4));
+        // A scrape target that fails or vanishes just after the start of the range was still up at that time.
+        let stayed_up = format!("{} == 1 and {} == 1", self.up(range), self.up(range - range / 4));
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
         let had = self.at_any_of(&earlier);
         let resumed = format!("({in_range} unless on (job, instance) ({active})) and ({had})");

@@ -48,6 +48,21 @@ fn r2_scrapes_that_resume_cause_no_scale_down() {
 }
 
 #[test]
+fn r2_scrape_targets_that_leave_up_and_return_cause_no_scale_down() {
+    for length in [60, 75, 90, 105] {
+        keeps_ten(Supplier::Pods, 60, Unscraped(8), &[(0, length)]);
+    }
+    let setup = Setup {
+        range: Some(minutes(5)),
+        window: seconds(60),
+        ..Setup::default()
+    };
+    let mut world = Monitored::new(&setup, 6, minutes(25), true);
+    world.lose(Unscraped(5), minutes(6), seconds(150));
+    assert_eq!(world.run(minutes(25)).min(), Some(6));
+}
+
+#[test]
 fn r2_pods_that_crash_once_or_in_a_loop_cause_no_scale_down() {
     keeps_ten(Supplier::Pods, 60, CrashLoop(8), &[(0, 60)]);
     let back_off = [(0, 20), (50, 30), (110, 50), (190, 90), (310, 170), (510, 50)];
