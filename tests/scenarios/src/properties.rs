@@ -6,7 +6,10 @@
 //! The worlds leave out what R2 cannot tell from less load:
 //!
 //! - an exporter that stops pushing, leaves `up`, or has lost its backend without saying so;
-//! - a loss after the store has lost its past, and with it the evidence of which series existed;
+//! - a loss while or after the store loses its past, and with it the evidence of which series existed. That
+//!   includes the wait for the next scrape, if the window is no longer than a scrape interval;
+//! - losses of more than five hours in all, because the evidence lasts for six;
+//! - a pod that is unready only between two evaluations;
 //! - a pause of the store within 15 minutes of another loss, because no earlier range shows how many samples fill one;
 //! - series that resume after an outage that was longer than their life before it;
 //! - a loss behind a recording rule or a Pushgateway;
@@ -130,12 +133,10 @@ fn lossy() -> impl Strategy<Value = (Setup, Vec<(Loss, i32, i32)>)> {
             window,
             ..setup
         };
-        let mut losses = vec![
-            Loss::QueryFails,
-            Loss::QueryWarns,
-            Loss::AllSamplesStop,
-            Loss::StoreLosesItsPast,
-        ];
+        let mut losses = vec![Loss::QueryFails, Loss::QueryWarns, Loss::AllSamplesStop];
+        if window > setup.scrape {
+            losses.push(Loss::StoreLosesItsPast);
+        }
         for count in [1, 2, 5, 8] {
             match (setup.supplier, setup.is_pushed) {
                 (Supplier::Exporters(_), false) => losses.push(Loss::Down(count)),
@@ -163,11 +164,13 @@ fn lossy() -> impl Strategy<Value = (Setup, Vec<(Loss, i32, i32)>)> {
 }
 
 /// Returns the lowest share of the needed replicas that a loss may leave. A rate that passes the checks may read 15 %
-/// low, or lack one and a half scrapes (R2). The default window outlasts the latter.
-fn least_percent(setup: &Setup) -> u32 {
+/// low, or lack one and a half scrapes (R2). The default window outlasts the latter. A repeated loss also leaves gaps in
+/// the earlier ranges, and a window of one scrape does not outlast that.
+fn least_percent(setup: &Setup, is_repeated: bool) -> u32 {
     match setup.range {
         None => 100,
         Some(_) if setup.window == WINDOW => 85,
+        Some(_) if is_repeated && setup.window <= setup.scrape => 50,
         Some(range) => u32::try_from(100 - 150 * setup.scrape.as_secs() / range.as_secs())
             .unwrap()
             .min(85),
@@ -201,19 +204,30 @@ proptest! {
         // A probe finds a resumed series only if it existed for about as long as the outage lasted.
         let total: i32 = losses.iter().map(|(_, length, _)| length).sum();
         let mut world = Monitored::new(&setup, needed, minutes(20) + TICK * total * 2, true);
+        let least = (needed * least_percent(&setup, losses.len() > 1)).div_ceil(100);
         let mut end = minutes(6);
         for (loss, length, pause) in losses {
-            if loss == Loss::AllSamplesStop {
-                end += minutes(15);
+            let mut length = TICK * length;
+            let mut pause = TICK * pause;
+            match loss {
+                Loss::AllSamplesStop => {
+                    end += minutes(15);
+                    pause += minutes(15);
+                }
+                Loss::StoreLosesItsPast => end += setup.delay,
+                Loss::Unready(_) => length = length.max(INTERVAL),
+                Loss::QueryFails | Loss::QueryWarns | Loss::Down(_) | Loss::CrashLoop(_) | Loss::Unscraped(_) => {}
             }
-            world.lose(loss, end, TICK * length);
-            end += TICK * (length + pause);
+            if end + length > minutes(6 + 300) {
+                break;
+            }
+            world.lose(loss, end, length);
+            end += length + pause;
             if loss == Loss::StoreLosesItsPast {
                 break;
             }
         }
         let lowest = world.run(end + minutes(15)).min();
-        let least = (needed * least_percent(&setup)).div_ceil(100);
         prop_assert!(lowest >= Some(least), "{lowest:?}");
     }
 }
