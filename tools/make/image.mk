@@ -104,6 +104,7 @@ previous: $(CACHE)/previous/$(PREVIOUS)
 	@mkdir -p dist && rm -rf dist/previous && ln -s $< dist/previous
 
 # Builds the previous release's sources with this Makefile's flags, so that shared dependencies are compiled once.
+# The size limit of this version does not apply to it.
 $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 	@$(FETCH_PREVIOUS)
 	@rm -rf $@.new && mkdir -p $@.new/source
@@ -111,7 +112,7 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 	@# Both versions have the same crate names, so cargo would reuse the other version's artifacts.
 	@$(CARGO) clean --quiet --workspace --release --target $(RUST_TARGET)
 	$(MAKE) --no-print-directory -C $@.new/source -f $(CURDIR)/Makefile image IMG=$(PREVIOUS_IMG) COMMIT=$(PREVIOUS) \
-		TIMESTAMP=$$(git log -1 --format=%ct $(PREVIOUS)) CARGO_TARGET_DIR=$(abspath $(BUILT))
+		TIMESTAMP=$$(git log -1 --format=%ct $(PREVIOUS)) CARGO_TARGET_DIR=$(abspath $(BUILT)) MAX_IMAGE_BYTES=$$((1 << 30))
 	@$(CARGO) clean --quiet --workspace --release --target $(RUST_TARGET)
 	@mv $@.new/source/dist/image.tar $@.new/ && mv $@.new $@
 
