@@ -55,7 +55,8 @@ pub(super) async fn ended_series_linger(backend: Backend) {
     web.autoscale(1, metric(query)).await;
     web.wait_reading("Fresh").await;
     web.roll_out().await;
-    web.wait_result(query, |sum| sum > Some(570.0)).await;
+    // An old pod may have shared its last load with more than five others.
+    web.wait_result(query, |sum| sum > Some(500.0)).await;
     web.holds().await;
     web.set_load(900.0);
     web.scales_to(10).await;
