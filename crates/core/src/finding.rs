@@ -233,6 +233,11 @@ pub enum Cause {
         /// The names of the pods.
         pods: BTreeSet<String>,
     },
+    /// A few of the target's pods have samples again, but their rates do not cover the range yet (R2).
+    ResumedPods {
+        /// The number of pods.
+        count: Replicas,
+    },
 }
 
 /// The range of a query, and the one that suits its scrape interval.
@@ -286,7 +291,9 @@ impl Cause {
     /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
     pub const fn missing_pods(&self) -> Option<Replicas> {
         match self {
-            Self::UnscrapedPods { count, .. } | Self::SilentPods { count, .. } => Some(*count),
+            Self::UnscrapedPods { count, .. } | Self::SilentPods { count, .. } | Self::ResumedPods { count } => {
+                Some(*count)
+            }
             Self::BackendDown { pods, .. } => *pods,
             _ => None,
         }
@@ -337,6 +344,7 @@ impl Cause {
             | Self::LaterLimit(_)
             | Self::UnreadyReplicas { .. }
             | Self::FadingRates { .. }
+            | Self::ResumedPods { .. }
             | Self::Queue(_)
             | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
         }

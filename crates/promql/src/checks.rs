@@ -21,7 +21,7 @@
 //! | `past_pods` | if no series names a pod of the target, or pushed ones are lacking | which pods had series (6 h) | pods that fell silent count as fully loaded |
 //! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |
 //! | `last_sample` | if one other scrape target is down | its last sample (6 h) | the status says when the hold ends |
-//! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold |
+//! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |

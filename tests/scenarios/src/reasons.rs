@@ -35,7 +35,13 @@ pub const WORDS: [(&[&str], &str); 38] = [
         "the reading is Partial, or an absence is not proven, for this reason (R2, R3, R4)",
     ),
     (
-        &["unscraped-pods", "silent-pods", "unready-replicas", "fading-rates"],
+        &[
+            "unscraped-pods",
+            "silent-pods",
+            "unready-replicas",
+            "fading-rates",
+            "resumed-pods",
+        ],
         "the result lacks the load of some of the target's pods (R2)",
     ),
     (
@@ -251,6 +257,7 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
         Cause::SilentPods { .. } => Some("silent-pods"),
         Cause::UnreadyReplicas { .. } => Some("unready-replicas"),
+        Cause::ResumedPods { .. } => Some("resumed-pods"),
         Cause::FadingRates { .. } => Some("fading-rates"),
         Cause::BackendDown { .. } => Some("backend-down"),
         Cause::RangeNotFull { .. } | Cause::TooFewSamples { .. } => Some("young-series"),

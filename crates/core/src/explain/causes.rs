@@ -117,6 +117,13 @@ pub fn cause(cause: &Cause) -> String {
             &format!("{} turned unready, so the query may lack their load", pods(*count)),
             "when they are Ready again, and the query has had time to show it",
         ),
+        Cause::ResumedPods { count } => hold(
+            &format!(
+                "the samples of {} were interrupted, so the query reads low",
+                pods(*count)
+            ),
+            "when they fill the query's range again",
+        ),
         Cause::FadingRates { selector, pods } => hold(
             &format!(
                 "the rates of {} of the target's pods read low, because their samples of {} have stopped",

@@ -27,7 +27,7 @@ pub(crate) async fn inspect<S: Store>(
             result: None,
         })
     });
-    let short = loss::find_short_range(store, &selectors).await?;
+    let short = loss::find_short_range(store, &selectors, None).await?;
     let short = short.filter(|cause| matches!(cause, Cause::RangeNotFull { .. }));
     let range = short.or_else(|| ranges::find_long_range(plan, &selectors, context));
     Ok(late.chain(range).collect())

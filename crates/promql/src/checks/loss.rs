@@ -25,11 +25,17 @@ pub(super) async fn find<S: Store>(
         return Ok(suppliers);
     }
     let unready = selectors.iter().find_map(|selected| unready(plan, selected, context));
-    let hold = match unready.filter(|_| is_total) {
+    let replicas = (is_total && context.can_estimate).then_some(context.workload.replicas);
+    let other = match unready.filter(|_| is_total) {
         Some(unready) => Some(unready),
-        None => find_short_range(store, selectors).await?,
+        None => find_short_range(store, selectors, replicas).await?,
     };
-    Ok(hold.or(suppliers))
+    Ok(strictest([other, suppliers]))
+}
+
+fn strictest(causes: impl IntoIterator<Item = Option<Cause>>) -> Option<Cause> {
+    let causes = causes.into_iter().flatten();
+    causes.max_by_key(|cause| cause.missing_pods().unwrap_or(Replicas::MAX))
 }
 
 /// Reports a scrape target that is down. If there is none and `counts_pods` is set, reports the pods without data, for
@@ -43,8 +49,7 @@ pub(super) async fn find_lost_suppliers<S: Store>(
     let found = selectors
         .iter()
         .map(|selected| find_selector_loss(store, selected, counts_pods, context));
-    let causes = try_join_all(found).await?.into_iter().flatten();
-    Ok(causes.max_by_key(|cause| cause.missing_pods().unwrap_or(Replicas::MAX)))
+    Ok(strictest(try_join_all(found).await?))
 }
 
 /// Reports the loss of one selector, like [`find_lost_suppliers`].
@@ -189,10 +194,15 @@ fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &Pr
 }
 
 /// Reports a range that has too few samples, or a result that is computed only from series that get no new samples.
+///
+/// Interrupted series hold a scale-down if they are more than a tenth of all. Fewer get an estimate, as their share of
+/// `replicas`, if that is given and the target's pods supply them.
 pub(super) async fn find_short_range<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
+    replicas: Option<Replicas>,
 ) -> Result<Option<Cause>, Failure> {
+    let mut estimate = None;
     let has_series = |selected: &Selected<'_, S::Scope>| selected.current.series > 0 || selected.is_sparse();
     let have_all_stopped = !selectors.iter().any(has_series);
     for selected in selectors {
@@ -200,7 +210,20 @@ pub(super) async fn find_short_range<S: Store>(
         let mut is_short = false;
         if leaf.over_time {
             let range = selected.range.clone()?;
-            is_short = has_series(selected) && (lacks_samples(&range) || has_resumed(store, selected, &range).await?);
+            is_short = has_series(selected) && lacks_samples(&range);
+            if has_series(selected) && !is_short && range.is_uneven() {
+                let resumed = store.resumed(scope, *delay).await?;
+                is_short = resumed.saturating_mul(10) > range.series;
+                let reads_low = resumed > 0 && !leaf.lingers && !selected.current.pods.is_empty();
+                if reads_low
+                    && !is_short
+                    && let Some(replicas) = replicas
+                {
+                    let share = resumed.saturating_mul(replicas.get().into()).div_ceil(range.series);
+                    let count = Replicas::saturating(share.into());
+                    estimate = strictest([estimate, Some(Cause::ResumedPods { count })]);
+                }
+            }
         }
         if !is_short && !have_all_stopped {
             continue;
@@ -218,7 +241,7 @@ pub(super) async fn find_short_range<S: Store>(
             Cause::SamplesStopped { selector }
         }));
     }
-    Ok(None)
+    Ok(estimate)
 }
 
 /// Returns whether a range has too few samples to be trusted. That is the case if all series are new, or if the missing
@@ -234,15 +257,6 @@ pub(super) async fn find_short_range<S: Store>(
 fn lacks_samples(range: &Range) -> bool {
     let (now, before) = (range.max_samples, range.max_samples_before);
     range.series_before == 0 || now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9)
-}
-
-/// Returns whether more than a tenth of the series lack samples because they were interrupted.
-async fn has_resumed<S: Store>(store: &S, selected: &Selected<'_, S::Scope>, range: &Range) -> Result<bool, Failure> {
-    if !range.is_uneven() {
-        return Ok(false);
-    }
-    let resumed = store.resumed(&selected.scope, selected.delay).await?;
-    Ok(resumed.saturating_mul(10) > range.series)
 }
 
 fn names<'a>(pods: impl Iterator<Item = &'a PodSeries>) -> BTreeSet<&'a str> {

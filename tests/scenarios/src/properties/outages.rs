@@ -63,6 +63,24 @@ fn r2_scrape_targets_that_leave_up_and_return_cause_no_scale_down() {
 }
 
 #[test]
+fn r2_one_pod_in_ten_whose_scrapes_resume_keeps_one_replica() {
+    let setup = Setup {
+        range: Some(minutes(5)),
+        window: seconds(20),
+        ..Setup::default()
+    };
+    let mut world = Monitored::new(&setup, 10, minutes(25), true);
+    world.lose(Down(1), minutes(2), minutes(6));
+    assert_eq!(world.run(minutes(15)).min(), Some(10));
+
+    follows_a_fall(Supplier::Pods, 1, |world| {
+        for turn in 0..10 {
+            world.lose(Down(1), minutes(2 * turn), seconds(75));
+        }
+    });
+}
+
+#[test]
 fn r2_pods_that_crash_once_or_in_a_loop_cause_no_scale_down() {
     keeps_ten(Supplier::Pods, 60, CrashLoop(8), &[(0, 60)]);
     let back_off = [(0, 20), (50, 30), (110, 50), (190, 90), (310, 170), (510, 50)];
