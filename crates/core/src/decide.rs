@@ -2,7 +2,8 @@
 //!
 //! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
 //!    **Anticipate** the load with a forecast (R33), **cap** the result (R35), and **estimate** the load of pods
-//!    without data (R2). The proposal of a **latency** is limited after a scale-up (R40).
+//!    without data (R2). The proposal of a **latency** is limited after a scale-up (R40). Check whether **unready**
+//!    replicas lock scaling down (R2).
 //! 2. **Remember** the recommendation in the history (R13 to R16).
 //! 3. **Bound** it by `minReplicas`, `maxReplicas` and the schedules (R12, R32).
 //! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
@@ -32,6 +33,7 @@ mod remember;
 mod request_probe;
 mod sleep;
 mod stabilize;
+mod unready;
 
 use std::collections::BTreeMap;
 
@@ -39,7 +41,9 @@ use jiff::Timestamp;
 
 use crate::decision::{Asked, Trail};
 use crate::history::{LastReplica, Sleep};
-use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing};
+use crate::{
+    Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing, Startup,
+};
 
 /// Decides how many replicas the target should have now, from its metrics alone: [`decide_with`] without details.
 ///
@@ -57,7 +61,19 @@ pub fn decide_with(
     history: &History,
     now: Timestamp,
 ) -> Decision {
-    let mut pipeline = Pipeline::new(policy, observation, details, history, now);
+    decide_with_startup(policy, observation, details, None, history, now)
+}
+
+/// Runs the steps. Without `startup`, all replicas are assumed to have started.
+pub(crate) fn decide_with_startup(
+    policy: &Policy,
+    observation: &Observation,
+    details: &Details,
+    startup: Option<Startup>,
+    history: &History,
+    now: Timestamp,
+) -> Decision {
+    let mut pipeline = Pipeline::new(policy, observation, details, startup, history, now);
     // A target at zero replicas, or one that a schedule switches off, skips the steps.
     if observation.replicas == Replicas::ZERO {
         return if pipeline.is_scaled_to_zero() {
@@ -76,8 +92,10 @@ pub fn decide_with(
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(history, &merged);
+    let unready_floor = pipeline.floor_for_unready_replicas(&merged);
     // 2. Remember it for the stabilization windows.
-    let wanted = pipeline.remember(history, &merged, estimate).max(estimate.now);
+    let recommended = pipeline.remember(history, &merged, estimate);
+    let wanted = recommended.max(estimate.now).max(unready_floor);
     // 3. Bound it.
     let (_, max) = details.scheduled.effective_bounds(policy.bounds);
     if pipeline.base > max {
@@ -108,6 +126,7 @@ struct Pipeline<'a> {
     policy: &'a Policy,
     observation: &'a Observation,
     details: &'a Details,
+    startup: Option<Startup>,
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
@@ -127,6 +146,7 @@ impl<'a> Pipeline<'a> {
         policy: &'a Policy,
         observation: &'a Observation,
         details: &'a Details,
+        startup: Option<Startup>,
         history: &History,
         now: Timestamp,
     ) -> Self {
@@ -135,6 +155,7 @@ impl<'a> Pipeline<'a> {
             policy,
             observation,
             details,
+            startup,
             now,
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),

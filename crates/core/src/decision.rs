@@ -273,8 +273,24 @@ impl Decision {
     pub fn may_want_fewer(&self) -> bool {
         let delays = |limit: &Limit| limit.wanted < self.current && !limit.cause.is_bound();
         let is_estimated = !self.history.estimated_since.is_empty()
-            || self.trail.findings.iter().any(|it| it.cause.is_unready_replicas());
+            || self
+                .trail
+                .findings
+                .iter()
+                .any(|it| it.cause.unready_replicas().is_some());
         self.limits().any(delays) || is_estimated || matches!(self.trail.asked, Asked::Unread { .. })
+    }
+
+    /// Returns whether a fault in the data blocks or limits scaling down. A data check that only waits, as after a
+    /// deploy, is not a fault (R2).
+    pub fn has_data_fault(&self) -> bool {
+        let is_normal = |finding: &Finding, since| self.at.duration_since(since) < finding.cause.normal_for();
+        let blocks = |step: &MetricStep| {
+            let since = step.blocks_since();
+            since.is_some_and(|since| !self.findings(&step.metric).any(|it| is_normal(it, since)))
+        };
+        let limits = |it: &Finding| it.limit.is_some() && !is_normal(it, it.since.unwrap_or(self.at));
+        self.metrics().any(blocks) || self.trail.findings.iter().any(limits)
     }
 
     /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).

@@ -221,9 +221,9 @@ pub enum Cause {
     CorrectionFailed(Failure),
     /// This limit still holds the replica count when those in [`Trail::limits`](crate::Trail::limits) have ended (R24).
     LaterLimit(Box<Limit>),
-    /// Replicas that supply the query's series were unready within its lookback, and so got no load (R2).
+    /// Replicas that may supply the query's series turned unready within its lookback, and so got no load (R2).
     UnreadyReplicas {
-        /// The most replicas that were unready at the same time.
+        /// The current replica count, less the fewest replicas that were Ready.
         count: Replicas,
     },
     /// Pods still have a value of a per-pod metric, but it falls because their samples are lost (R10).
@@ -238,7 +238,24 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
+    /// Like [`Self::UnreadyReplicas`], but some have been unready for two minutes, and are not being replaced (R2).
+    StuckReplicas {
+        /// The current replica count, less the fewest replicas that were Ready.
+        count: Replicas,
+    },
+    /// The target's pods are being replaced one after another, and the newest wait for their first scrape (R2).
+    StartingPods {
+        /// The number of pods.
+        count: Replicas,
+    },
 }
+
+/// The time after which unready or unscraped pods are a fault, and no longer part of a deploy. It is just under two
+/// minutes, so that the evaluation two minutes later reports them.
+pub const FAULT_DELAY: SignedDuration = SignedDuration::from_secs(115);
+
+/// The time by which a wait for samples may outlast the query's range before it is a fault.
+const LONGEST_WAIT: SignedDuration = SignedDuration::from_mins(30);
 
 /// The range of a query, and the one that suits its scrape interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -291,16 +308,39 @@ impl Cause {
     /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
     pub const fn missing_pods(&self) -> Option<Replicas> {
         match self {
-            Self::UnscrapedPods { count, .. } | Self::SilentPods { count, .. } | Self::ResumedPods { count } => {
-                Some(*count)
-            }
+            Self::UnscrapedPods { count, .. }
+            | Self::SilentPods { count, .. }
+            | Self::ResumedPods { count }
+            | Self::StartingPods { count } => Some(*count),
             Self::BackendDown { pods, .. } => *pods,
             _ => None,
         }
     }
 
-    pub(crate) const fn is_unready_replicas(&self) -> bool {
-        matches!(self, Self::UnreadyReplicas { .. })
+    /// Returns the number of replicas that were not Ready, if that is the cause.
+    pub(crate) const fn unready_replicas(&self) -> Option<Replicas> {
+        match self {
+            Self::UnreadyReplicas { count } | Self::StuckReplicas { count } => Some(*count),
+            _ => None,
+        }
+    }
+
+    /// Returns for how long this cause is normal, as after a deploy or an eviction.
+    pub(crate) fn normal_for(&self) -> SignedDuration {
+        match self {
+            Self::UnreadyReplicas { .. } | Self::StartingPods { .. } => SignedDuration::MAX,
+            Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
+                range.saturating_add(LONGEST_WAIT)
+            }
+            Self::TooFewSamples { .. } | Self::ResumedPods { .. } => LONGEST_WAIT,
+            Self::UnscrapedPods { .. }
+            | Self::SilentPods { .. }
+            | Self::UnreadyPods { .. }
+            | Self::TargetDown { .. }
+            | Self::BackendDown { .. }
+            | Self::SamplesStopped { .. } => FAULT_DELAY,
+            _ => SignedDuration::ZERO,
+        }
     }
 
     /// Returns the closest [`PartialCause`], for a reading that this cause makes Partial. That released enum cannot
@@ -311,6 +351,7 @@ impl Cause {
             Self::BackendDown { pods: None, .. } => PartialCause::TargetsDown { down: 1 },
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
+            | Self::StartingPods { count }
             | Self::UnreadyPods { count, .. }
             | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {
                 covered: replicas.get().saturating_sub(count.get()).into(),
@@ -343,6 +384,7 @@ impl Cause {
             | Self::LongRange(_)
             | Self::LaterLimit(_)
             | Self::UnreadyReplicas { .. }
+            | Self::StuckReplicas { .. }
             | Self::FadingRates { .. }
             | Self::ResumedPods { .. }
             | Self::Queue(_)

@@ -61,6 +61,8 @@ pub struct History {
     pub estimated_since: BTreeMap<String, Timestamp>,
     /// The time since which no evaluation has had complete data, if one of them had an estimate (R14). It is not stored.
     pub(crate) incomplete_since: Option<Timestamp>,
+    /// Whether the lock for unready replicas has applied without a break since they were stuck (R2). It is not stored.
+    pub had_outage: bool,
     /// Whether the next result is probably too low, and needs a probe even if it recommends no change. A decision sets
     /// this if it has corrected for late samples, and the caller if samples are late or too few. It is not stored.
     pub has_late_samples: bool,

@@ -7,11 +7,12 @@
 use jiff::Timestamp;
 
 use crate::cap::Cap;
+use crate::decide::decide_with_startup;
 use crate::forecast::Forecast;
 use crate::queue::{self, QueuePart, QueuePolicy};
 use crate::schedule::Schedules;
 use crate::{
-    Cause, Decision, Details, Finding, History, MetricPolicy, MetricReading, Observation, Policy, Reading, decide_with,
+    Cause, Decision, Details, Finding, History, MetricPolicy, MetricReading, Observation, Policy, Reading, Startup,
 };
 
 /// The settings, the readings and the history of one decision.
@@ -33,6 +34,8 @@ pub struct Inputs<'a> {
     /// The settings of `spec.queue`, if the autoscaler has it. The observation then ends with the readings of its
     /// parts, in place of the reading of its metric.
     pub queue: Option<QueuePolicy>,
+    /// How far the replicas have started, if the target reports its Ready replicas.
+    pub startup: Option<Startup>,
 }
 
 impl<'a> Inputs<'a> {
@@ -46,6 +49,7 @@ impl<'a> Inputs<'a> {
             schedules: None,
             cap_reading: None,
             queue: None,
+            startup: None,
         }
     }
 
@@ -80,7 +84,7 @@ impl<'a> Inputs<'a> {
         }
         let with_queue = self.with_queue(details);
         let observation = with_queue.as_ref().unwrap_or(self.observation);
-        decide_with(self.policy, observation, details, self.history, self.now)
+        decide_with_startup(self.policy, observation, details, self.startup, self.history, self.now)
     }
 
     /// Returns the observation with the reading of the queue's metric added. The readings of the parts stay, because

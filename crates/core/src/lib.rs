@@ -78,13 +78,14 @@ pub mod replicas;
 mod rollout;
 pub mod schedule;
 mod standing;
+mod startup;
 
 pub use backoff::Backoff;
 #[expect(deprecated, reason = "the paths are released")]
 pub use compat::{Coverage, Expected, Fill, coverage};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
-pub use finding::{Cause, Finding, RangeAdvice};
+pub use finding::{Cause, FAULT_DELAY, Finding, RangeAdvice};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
 pub use inputs::Inputs;
 pub use observation::{Details, MetricReading, Observation, Standing};
@@ -97,3 +98,4 @@ pub use quantity::Quantity;
 pub use reading::{Evidence, Failure, FailureClass, PartialCause, Question, Reading};
 pub use replicas::{Direction, Replicas, Seconds};
 pub use rollout::Rollout;
+pub use startup::Startup;

@@ -2,13 +2,13 @@
 //!
 //! Pods are grouped as in the HPA (`groupPods` and `calcPlainMetricReplicas` in
 //! `pkg/controller/podautoscaler/replica_calculator.go`). A pod that has no sample or has not started can only make a
-//! change smaller, and never reverses its direction. Three rules differ from the HPA:
+//! change smaller, and never reverses its direction. Four rules differ from the HPA:
 //!
 //! - If a pod started within the range that its sample covers, the sample is too low. For a scale-down, the pod is
 //!   assumed to be at the target value.
 //! - A pod in the phase `Succeeded` is ignored. The HPA waits for its sample forever.
-//! - Load above the target value never recommends fewer than `spec.replicas` (R9). A scale-down is computed from
-//!   `spec.replicas` (R8), even if fewer pods exist.
+//! - Load above the target value never recommends fewer than `spec.replicas` (R9).
+//! - A running pod whose CPU sample is ignored still carries load, so it multiplies the ratio in a scale-down.
 //!
 //! The caller passes only samples of the target's own pods, matched by namespace and owner.
 
@@ -189,7 +189,7 @@ impl PodMetric<'_> {
             // The pods without reliable samples could reverse the direction, so keep the current count.
             (self.current, Basis::AwaitsReplicas)
         } else {
-            self.replicas(ratio, count(&assumed))
+            self.replicas(ratio, count(&assumed), &groups)
         };
         let proposal = Proposal {
             replicas,
@@ -258,7 +258,7 @@ impl PodMetric<'_> {
     }
 
     /// Returns the replica count for a ratio outside the tolerance that was measured over `pods` pods.
-    fn replicas(&self, ratio: Ratio, pods: Replicas) -> (Replicas, Basis) {
+    fn replicas(&self, ratio: Ratio, pods: Replicas, groups: &Groups) -> (Replicas, Basis) {
         if ratio.cmp_one() == Ordering::Greater {
             // Surge pods of a rollout do not count as capacity (R18).
             let replicas = ratio.times_ceil(pods.min(self.current));
@@ -268,8 +268,9 @@ impl PodMetric<'_> {
                 (self.current, Basis::AwaitsReplicas)
             };
         }
-        // Surge pods do carry load, so multiply by the larger of the pod count and `spec.replicas`.
-        let replicas = ratio.times_ceil(self.current.max(pods)).min(self.current);
+        // Every running pod may carry load, including surge pods. A replica whose pod has not started carries none.
+        let running = Replicas::saturating(pods.as_i128() + groups.warming_up);
+        let replicas = ratio.times_ceil(running).min(self.current);
         (replicas, Basis::BelowTarget)
     }
 

@@ -19,3 +19,13 @@ pub enum Rollout {
         until: Option<Timestamp>,
     },
 }
+
+impl Rollout {
+    /// Returns whether the rollout still counts. A stuck rollout is ignored after its progress deadline.
+    pub fn is_in_progress(&self, now: Timestamp) -> bool {
+        match self {
+            Self::GenerationLags => true,
+            Self::Updating { until, .. } => until.is_none_or(|until| now < until),
+        }
+    }
+}

@@ -22,6 +22,9 @@
 //! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |
 //! | `last_sample` | if one other scrape target is down | its last sample (6 h) | the status says when the hold ends |
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
+//! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
+//! | `may_be_own` | if replicas turned unready, and no series names a pod of the target | whether all series name other pods (6 h) | if so, there is no lock |
+//! | `new_suppliers` | if pods have been unready or unscraped for two minutes | how many pods are new | if as many are, there is no Warning |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
@@ -46,6 +49,7 @@ mod never_seen;
 mod probe;
 mod probing;
 mod ranges;
+mod readiness;
 mod readiness_loss;
 mod selected;
 mod timing;
@@ -64,12 +68,16 @@ use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
+pub use readiness::ReadyReplicas;
 pub use readiness_loss::ReadinessLoss;
 use selected::Selected;
 pub use timing::SampleTimes;
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
+
+/// How long a pod counts as new after its series have begun.
+pub const NEW_FOR: SignedDuration = SignedDuration::from_mins(2);
 
 /// The interface through which the data checks send the probes of one query.
 #[expect(async_fn_in_trait, reason = "callers name the implementation, so `Send` is inferred")]
@@ -89,6 +97,14 @@ pub trait Store {
     /// sender pushed nothing.
     async fn resumed(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<u64, Failure>;
 
+    /// Returns whether new series have replaced all older ones without a gap, as in a rolling update. The range is
+    /// examined in `parts` of equal length.
+    async fn is_replaced(&self, scope: &Self::Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure>;
+    /// Counts the pods or scrape targets whose series have begun within [`NEW_FOR`].
+    async fn new_suppliers(&self, scope: &Self::Scope) -> Result<u64, Failure>;
+    /// Returns whether the target's pods may supply the series. They do not if every series within [`HISTORY`] names
+    /// another pod.
+    async fn may_be_own(&self, scope: &Self::Scope) -> Result<bool, Failure>;
     /// Returns whether any scrape target that supplied the series stayed up for the whole lookback. The lookback ends
     /// `delay` ago.
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;

@@ -264,6 +264,11 @@ impl PlannedQuery {
         self.0.look_back.or_else(planned).unwrap_or(LOOKBACK_DELTA)
     }
 
+    /// Returns whether the query may read series, but cannot be probed.
+    pub fn has_unknown_series(&self) -> bool {
+        self.plan().is_err_and(|error| !matches!(error, PlanError::NoSeries))
+    }
+
     /// Returns how long a pod must have run before the query shows its full load (R10): the longest lookback of any
     /// range or subquery. Instant selectors do not count, because they read only the newest sample.
     pub fn spans(&self) -> SignedDuration {

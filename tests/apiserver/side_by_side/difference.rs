@@ -65,7 +65,7 @@ impl Difference {
             Self::ChangesAreKept => "a change is older than the longest period of its own direction, not of the other",
             Self::ForeignChanges => "another client changed the replica count (R14)",
             Self::CorrectedAndDecided => "the replica count was outside the bounds (R12)",
-            Self::PodsShrinkFromSpec => "per pod, less load, the pods are not spec.replicas (R8)",
+            Self::PodsShrinkFromSpec => "per pod, less load, more pods than spec.replicas (R9)",
             Self::PodsGrowFromSpec => "per pod, more load, the pods are fewer than spec.replicas (R9)",
             Self::ForeignSamples => "per pod, a sample of a pod that is not there (R10)",
             Self::YoungPods => "per pod, a pod is younger than its sample (R10)",

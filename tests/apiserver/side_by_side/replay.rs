@@ -6,8 +6,8 @@
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::{
-    Change, ChangeCause, Evidence, Failure, FailureClass, History, MetricReading, Observation, PartialCause, Policy,
-    Quantity, Reading, Replicas, Standing, decide,
+    Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, Inputs, MetricReading, Observation,
+    PartialCause, Policy, Quantity, Reading, Replicas, Standing, Startup,
 };
 use jiff::{SignedDuration, Timestamp};
 
@@ -48,7 +48,11 @@ impl<'a> Replay<'a> {
             clock_skew: None,
             standing: Standing::Acts,
         };
-        let decision = decide(self.policy, &observation, &self.history, evaluation.at);
+        let mut inputs = Inputs::new(self.policy, &observation, &self.history, evaluation.at);
+        // No pod of a case turns unready.
+        let started = Replicas::new(pods.ready.min(evaluation.spec));
+        inputs.startup = Some(Startup::new(started, SignedDuration::ZERO, true));
+        let decision = inputs.decide(&mut Details::default(), |_, _| None);
         assert!(!decision.needs_probe, "the readings of a replay are probed");
         self.history = decision.history;
         if let Some(at) = evaluation.changed {

@@ -11,9 +11,9 @@ use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{
     Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
-    Observation, Reading, Replicas, Standing, explain,
+    Observation, Reading, Replicas, Standing, Startup, explain,
 };
-use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, Workload};
+use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, ReadyReplicas, Workload};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::probe::Probes;
@@ -23,16 +23,24 @@ use crate::scenario::{Answers, Metric, Mode, Next};
 use crate::time;
 use crate::world::{Status, World};
 
+/// The default `progressDeadlineSeconds` of a Deployment.
+const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_mins(10);
+
 /// One operator process, from its start until it exits.
 pub(crate) struct Operator {
     form: Form,
     history: History,
     readiness_loss: ReadinessLoss,
+    stores_readiness: bool,
+    /// The time since which the target has had fewer Ready replicas than desired.
+    not_ready_since: Option<Timestamp>,
     cap: Option<Cap>,
     forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
     /// Whether the last status write succeeded or was unnecessary.
     pub(crate) flushed: bool,
+    /// Whether the last decision causes a Warning about its data.
+    pub(crate) warns: bool,
     /// The offset of the operator's clock from the scenario's time.
     clock: SignedDuration,
     /// The time since which the source has responded without a gap (R4).
@@ -61,7 +69,8 @@ impl Operator {
         let allowed = allowed_skew(world.object.spec.interval);
         let at = time::timestamp(now + clock);
         let mut history = History::resume(stored, continuity, at, allowed);
-        history.readiness = status.map_or_else(Readiness::default, |status| Readiness::decode(&status.readiness));
+        let readiness = status.and_then(|status| status.readiness.as_deref());
+        history.readiness = readiness.map(Readiness::decode).unwrap_or_default();
         if continuity == Continuity::Broken {
             history.readiness.interrupted(at);
         }
@@ -77,16 +86,19 @@ impl Operator {
                 forecasters.insert(forecast.metric.clone(), forecast.learn(metric, &world.series, now));
             }
         }
+        let stored_loss = status.and_then(|status| status.readiness_loss.as_deref());
+        let not_ready_since = status.and_then(|status| status.not_ready_since);
         Self {
             form,
+            readiness_loss: ReadinessLoss::resume(stored_loss, not_ready_since, &mut history, at),
             history,
-            readiness_loss: status
-                .and_then(|status| ReadinessLoss::decode(status.readiness_loss.as_ref()?, at))
-                .unwrap_or_default(),
+            stores_readiness: readiness.is_some(),
+            not_ready_since,
             cap: status.and_then(|status| status.cap),
             forecasters,
             target_uid: status.map(|status| status.target_uid),
             flushed: true,
+            warns: false,
             clock,
             answering_since: None,
         }
@@ -119,6 +131,7 @@ impl Operator {
         }
         let decision = self.decide(world, now);
         self.history = decision.history.clone();
+        self.warns = decision.has_data_fault();
         if let Some(outcome) = self.handle_contention(world, now) {
             return outcome;
         }
@@ -164,13 +177,7 @@ impl Operator {
     fn decide(&mut self, world: &World, now: SignedDuration) -> Decision {
         let at = self.clock(now);
         let (replicas, ready) = (world.target.replicas, world.target.ready(now));
-        if let Some(ready) = ready {
-            let template = world.target.template.to_string();
-            self.history.readiness.observe(&template, ready, replicas, at);
-            let look_back = world.object.spec.metrics.iter().map(Metric::look_back).max();
-            self.readiness_loss
-                .observe(ready, replicas, look_back.unwrap_or_default(), at);
-        }
+        self.note_readiness(world, now);
         let (metrics, pods) = (&world.object.spec.metrics, world.target.pods.at(now));
         let results: Vec<_> = metrics
             .iter()
@@ -188,6 +195,27 @@ impl Operator {
         };
         let results: Vec<_> = metrics.iter().zip(results).map(probe).collect();
         self.decide_on(&results, cap.as_ref(), world, now)
+    }
+
+    fn note_readiness(&mut self, world: &World, now: SignedDuration) {
+        let (spec, template) = (&world.object.spec, world.target.template.to_string());
+        let observed = ReadyReplicas {
+            ready: world.target.ready(now),
+            replicas: world.target.replicas,
+            template: Some(&template),
+            rollout: world.target.rollout(),
+            now: self.clock(now),
+        };
+        let contexts: Vec<_> = spec.metrics.iter().map(|it| it.context(Workload::default())).collect();
+        let look_backs = spec.metrics.iter().map(Metric::look_back);
+        let queries: Vec<_> = contexts.iter().zip(look_backs).collect();
+        let readiness = &mut self.history.readiness;
+        self.stores_readiness = observed.record(readiness, &mut self.readiness_loss, &spec.policy(), &queries);
+        if observed.ready.is_some_and(|ready| ready < observed.replicas) {
+            self.not_ready_since.get_or_insert(observed.now);
+        } else {
+            self.not_ready_since = None;
+        }
     }
 
     fn read_cap(&mut self, world: &World, now: SignedDuration) -> Option<Reading> {
@@ -260,6 +288,8 @@ impl Operator {
         let mut inputs = Inputs::new(&policy, &observation, &self.history, at);
         inputs.schedules = Some(&schedules);
         inputs.cap_reading = cap;
+        let started = self.readiness_loss.started();
+        inputs.startup = started.map(|started| Startup::new(started, PROGRESS_DEADLINE, world.is_deployment));
         let decision = inputs.decide(&mut details, |metric, reading| {
             let forecaster = self.forecasters.get_mut(&metric.name)?;
             forecaster.forecast(metric, reading, at).ok()
@@ -301,7 +331,8 @@ impl Operator {
     fn write_status(&mut self, world: &mut World) {
         let status = Some(Status {
             history: self.history.encode(),
-            readiness: self.history.readiness.encode(),
+            readiness: self.stores_readiness.then(|| self.history.readiness.encode()),
+            not_ready_since: self.not_ready_since,
             readiness_loss: self.readiness_loss.encode(),
             estimated_since: self.history.estimated_since.clone(),
             asleep_since: self.history.sleep.since,
@@ -334,6 +365,7 @@ fn through_text(history: &History) -> History {
     back.readiness = Readiness::decode(&history.readiness.encode());
     back.estimated_since.clone_from(&history.estimated_since);
     back.sleep = history.sleep.clone();
+    back.had_outage = history.had_outage;
     back.has_late_samples = history.has_late_samples;
     back
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use autoscaler_promql::checks::{self, HISTORY, Store};
+use autoscaler_promql::checks::{self, HISTORY, NEW_FOR, Store};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
@@ -117,7 +117,6 @@ impl<'a> Probes<'a> {
         let samples = || scope.iter().filter_map(|series| series.instant(at));
         let suppliers = |at| {
             let samples = scope.iter().filter_map(|series| series.instant(at));
-            let supplier = |labels: &Labels| ["job", "instance", "pod", "id"].map(|label| labels.get(label).cloned());
             count(samples.map(|sample| supplier(sample.labels)).collect::<BTreeSet<_>>())
         };
         let had = scope.iter().filter(|series| series.has_sample(at, HISTORY));
@@ -239,6 +238,28 @@ impl<'a> Store for Probes<'a> {
         Ok(range.map_or(0, |range| self.resumed_at(scope, self.at - delay, range)))
     }
 
+    async fn is_replaced(&self, scope: &Self::Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure> {
+        let (at, range) = (self.at - delay, self.leaf().range.unwrap_or_default());
+        let part = range / parts;
+        let is_covered = (0..parts).all(|index| scope.iter().any(|it| it.has_sample(at - part * index, part)));
+        let is_older = |it: &&Series| it.has_sample(at, part) && it.has_sample(at - range, range);
+        Ok(is_covered && !scope.iter().any(is_older))
+    }
+
+    async fn new_suppliers(&self, scope: &Self::Scope) -> Result<u64, Failure> {
+        let current = scope.iter().filter(|it| it.instant(self.at).is_some());
+        let current: BTreeSet<_> = current.map(|it| supplier(&it.labels)).collect();
+        let earlier = scope
+            .iter()
+            .filter(|it| it.has_sample(self.at - NEW_FOR, LOOKBACK_DELTA * 2));
+        Ok(count(&current - &earlier.map(|it| supplier(&it.labels)).collect()))
+    }
+
+    async fn may_be_own(&self, scope: &Self::Scope) -> Result<bool, Failure> {
+        let mut had = scope.iter().filter(|it| it.has_sample(self.at, HISTORY));
+        Ok(had.any(|it| own_pod(&it.labels).is_some() || !it.labels.contains_key("pod")))
+    }
+
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure> {
         let (at, look_back) = (self.at - delay, self.leaf().look_back);
         let had = scope.iter().filter(|series| series.has_sample(at, look_back));
@@ -334,6 +355,10 @@ fn own_pods<'a>(series: impl Iterator<Item = (&'a Labels, SignedDuration)>) -> V
     let pods = ages.into_iter();
     pods.map(|((pod, target), age)| PodSeries { pod, target, age })
         .collect()
+}
+
+fn supplier(labels: &Labels) -> [Option<&String>; 4] {
+    ["job", "instance", "pod", "id"].map(|label| labels.get(label))
 }
 
 fn target(labels: &Labels) -> ScrapeTarget {

@@ -18,6 +18,7 @@
 
 mod monitored;
 mod outages;
+mod routine;
 
 use jiff::SignedDuration;
 use proptest::prelude::*;

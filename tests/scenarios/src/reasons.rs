@@ -38,15 +38,17 @@ pub const WORDS: [(&[&str], &str); 38] = [
         &[
             "unscraped-pods",
             "silent-pods",
+            "starting-pods",
             "unready-replicas",
+            "stuck-replicas",
             "fading-rates",
             "resumed-pods",
         ],
         "the result lacks the load of some of the target's pods (R2)",
     ),
     (
-        &["estimate"],
-        "those pods count as fully loaded, which limits the scale-down (R2)",
+        &["estimate", "lock"],
+        "pods without data count as fully loaded, or unready ones block the scale-down (R2)",
     ),
     (&["backend-down"], "an exporter reports that its backend is down (R2)"),
     (&["late-samples"], "the result at the newest sample counts (R2)"),
@@ -209,8 +211,10 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         }
     }
     words.extend(cap.map(|_| "cap".to_owned()));
-    let estimates = findings.iter().filter(|finding| finding.limit.is_some());
-    words.extend(estimates.filter_map(|finding| Some(named(finding.metric.as_ref()?, "estimate"))));
+    for finding in findings.iter().filter(|finding| finding.limit.is_some()) {
+        let word = finding.cause.missing_pods().map_or("lock", |_| "estimate");
+        words.extend(finding.metric.as_ref().map(|metric| named(metric, word)));
+    }
     words.extend(decision.schedule().map(|bound| match bound.kind {
         BoundKind::Minimum => "scheduled-min".to_owned(),
         BoundKind::Maximum => "scheduled-max".to_owned(),
@@ -257,6 +261,8 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::UnscrapedPods { .. } => Some("unscraped-pods"),
         Cause::SilentPods { .. } => Some("silent-pods"),
         Cause::UnreadyReplicas { .. } => Some("unready-replicas"),
+        Cause::StuckReplicas { .. } => Some("stuck-replicas"),
+        Cause::StartingPods { .. } => Some("starting-pods"),
         Cause::ResumedPods { .. } => Some("resumed-pods"),
         Cause::FadingRates { .. } => Some("fading-rates"),
         Cause::BackendDown { .. } => Some("backend-down"),

@@ -19,6 +19,8 @@ pub(crate) struct World {
     pub(crate) object: Object,
     /// The scaled workload.
     pub(crate) target: Target,
+    /// Whether a scale-down removes unready pods first. The target of a scenario file is a StatefulSet, and does not.
+    pub(crate) is_deployment: bool,
     /// The difference between the clocks of the operator and the API server.
     pub(crate) skew: SignedDuration,
     /// The clock offset of the next operator to start.
@@ -39,7 +41,8 @@ pub(crate) struct Object {
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     pub(crate) history: String,
-    pub(crate) readiness: String,
+    pub(crate) readiness: Option<String>,
+    pub(crate) not_ready_since: Option<Timestamp>,
     pub(crate) readiness_loss: Option<String>,
     pub(crate) estimated_since: BTreeMap<String, Timestamp>,
     pub(crate) asleep_since: Option<Timestamp>,
@@ -73,6 +76,7 @@ impl World {
                 accepts_status: true,
             },
             target: Target::new(Replicas::ZERO, SignedDuration::ZERO, 1),
+            is_deployment: false,
             skew: SignedDuration::ZERO,
             clock: SignedDuration::ZERO,
             source: Answers::Well,

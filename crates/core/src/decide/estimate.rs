@@ -1,11 +1,13 @@
-//! Estimates the load of pods that lack data or turned unready. Each counts as one fully loaded replica (R2).
+//! Estimates the load of pods that lack data. Each counts as one fully loaded replica (R2).
 
-use jiff::SignedDuration;
+use std::cmp::Reverse;
+
+use jiff::{SignedDuration, Timestamp};
 
 use super::Pipeline;
 use super::read::Merged;
-use crate::decision::{MetricStep, Part, Rescale};
-use crate::{Cause, History, Replicas};
+use crate::decision::{Part, Rescale};
+use crate::{Cause, Finding, History, Replicas};
 
 /// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
 /// a new pod's wait for its first scrape, and than the replacement of a scrape target.
@@ -22,81 +24,110 @@ pub(super) struct Estimate {
     pub(super) is_brief: bool,
 }
 
-impl Pipeline<'_> {
-    /// Adds one replica to a metric's proposal for each pod that lacks data or turned unready, and records since when
-    /// pods have lacked data. A crashed pod is in both groups, so the larger of the two counts applies.
-    pub(super) fn estimate(&mut self, stored: &History, merged: &Merged) -> Estimate {
-        let known = std::mem::take(&mut self.history.estimated_since);
-        // One timer spans the holds and estimates of all metrics, so that they cannot restart it in turn.
-        let starts = known.values().chain(stored.not_fresh_since.values());
-        let incomplete_since = starts.chain(&stored.incomplete_since).copied().fold(self.now, Ord::min);
-        let is_brief = self.now.duration_since(incomplete_since) < WINDOW_DELAY;
-        // After a scale-down, the removed pods also count as pods without data. They must not raise the recommendation.
-        let most_to_record = self.limit_after_removal(stored);
+/// The replica count that a metric needs if its pods without data are fully loaded.
+#[derive(Clone, Copy)]
+struct Floor {
+    /// The index of the finding about those pods, in the decision's trail.
+    finding: usize,
+    replicas: Replicas,
+}
 
-        let mut estimate = Estimate::default();
-        let counts = |step: &&MetricStep| matches!(step.part, Part::Counts | Part::AssumedZero);
-        for step in self.trail.metrics.iter().filter(counts) {
-            let (Some(proposal), Some(merged_count)) = (step.proposal, merged.proposal) else {
-                continue;
-            };
-            // A forecast rests on the same incomplete total.
-            let forecast = self.trail.forecasts.iter().find(|it| it.metric == step.metric);
-            let measured = forecast.map_or(proposal.replicas, |forecast| forecast.replicas.max(proposal.replicas));
-            let add = |count: Replicas, pods: Replicas| {
-                Replicas::saturating(count.as_i128() + pods.as_i128()).min(self.current)
-            };
-            let mut highest_floor = merged_count;
-            let mut limiting = None;
-            for finding in self.trail.findings.iter_mut().filter(|it| it.is_about(&step.metric)) {
-                let floor = if let Some(missing) = finding.cause.missing_pods() {
-                    let since = known.get(&step.metric).map_or(self.now, |since| self.now.min(*since));
-                    self.history.estimated_since.insert(step.metric.clone(), since);
-                    finding.since = Some(since);
-                    estimate.is_brief = is_brief;
-                    add(measured, missing)
-                } else if let Cause::UnreadyReplicas { count } = finding.cause {
-                    // A cap can make the largest proposal smaller than the metric's own.
-                    add(measured.min(merged_count), not_yet_assumed(count, step))
-                } else {
-                    continue;
-                };
-                estimate.now = estimate.now.max(floor);
-                if finding.cause.is_unready_replicas() {
-                    estimate.lasting = estimate.lasting.max(floor);
-                } else if !is_brief {
-                    estimate.lasting = estimate.lasting.max(floor.min(most_to_record));
-                }
-                if floor > highest_floor {
-                    highest_floor = floor;
-                    limiting = Some(finding);
-                }
-            }
-            if let Some(finding) = limiting {
-                finding.limit = Some(Rescale {
-                    from: merged_count,
-                    to: highest_floor,
+impl Pipeline<'_> {
+    /// Returns how far the target may scale down while pods lack data.
+    pub(super) fn estimate(&mut self, stored: &History, merged: &Merged) -> Estimate {
+        let floors = self.floors();
+        self.update_metric_timers(stored, &floors);
+        let incomplete_since = self.update_shared_timer(stored, merged);
+        let Some(highest) = floors.into_iter().min_by_key(|floor| Reverse(floor.replicas)) else {
+            self.drop_findings_during_scale_up(merged);
+            return Estimate::default();
+        };
+        self.note_limit(highest, merged);
+        self.drop_findings_during_scale_up(merged);
+
+        let is_brief = self.now.duration_since(incomplete_since) < WINDOW_DELAY;
+        let lasting = if is_brief {
+            Replicas::ZERO
+        } else {
+            // After a scale-down, the removed pods also lack data. They must not raise the recommendation.
+            highest.replicas.min(self.limit_after_removal(stored))
+        };
+        Estimate {
+            now: highest.replicas,
+            lasting,
+            is_brief,
+        }
+    }
+
+    /// Returns a floor for each finding about pods without data.
+    fn floors(&self) -> Vec<Floor> {
+        let mut floors = Vec::new();
+        for (index, finding) in self.trail.findings.iter().enumerate() {
+            if let Some(missing) = finding.cause.missing_pods()
+                && let Some(measured) = self.measured_replicas(finding)
+            {
+                floors.push(Floor {
+                    finding: index,
+                    replicas: Replicas::saturating(measured.as_i128() + missing.as_i128()).min(self.current),
                 });
             }
         }
+        floors
+    }
+
+    /// Returns what the metric of a finding recommends, unless it blocks scaling down anyway.
+    fn measured_replicas(&self, finding: &Finding) -> Option<Replicas> {
+        let step = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric))?;
+        if !matches!(step.part, Part::Counts | Part::AssumedZero) {
+            return None;
+        }
+        // A forecast rests on the same incomplete total.
+        let forecast = self.trail.forecasts.iter().find(|it| it.metric == step.metric);
+        let expected = forecast.map_or(Replicas::ZERO, |it| it.replicas);
+        Some(step.proposal?.replicas.max(expected))
+    }
+
+    /// Records since when each metric has lacked the data of some pods.
+    fn update_metric_timers(&mut self, stored: &History, floors: &[Floor]) {
+        self.history.estimated_since.clear();
+        for floor in floors {
+            let finding = &mut self.trail.findings[floor.finding];
+            let Some(metric) = &finding.metric else { continue };
+            let known = stored.estimated_since.get(metric).copied();
+            let since = known.unwrap_or(self.now).min(self.now);
+            self.history.estimated_since.insert(metric.clone(), since);
+            finding.since = Some(since);
+        }
+    }
+
+    /// Records and returns the time since which no evaluation has had complete data. This one timer spans the holds and
+    /// estimates of all metrics, so that they cannot restart it in turn.
+    fn update_shared_timer(&mut self, stored: &History, merged: &Merged) -> Timestamp {
+        let starts = stored.estimated_since.values().chain(stored.not_fresh_since.values());
+        let since = starts.chain(&stored.incomplete_since).copied().fold(self.now, Ord::min);
         if !self.history.estimated_since.is_empty() {
-            self.history.incomplete_since = Some(incomplete_since);
+            self.history.incomplete_since = Some(since);
         } else if merged.may_scale_down {
             self.history.incomplete_since = None;
         }
+        since
+    }
 
-        let findings = &mut self.trail.findings;
-        findings.retain(|it| it.limit.is_some() || !it.cause.is_unready_replicas());
-        // An estimate cannot affect a scale-up, during which new pods often wait for their first scrape.
+    /// Notes in the finding of a floor that it raises the recommendation, if it does.
+    fn note_limit(&mut self, floor: Floor, merged: &Merged) {
+        if let Some(from) = merged.proposal
+            && from < floor.replicas
+        {
+            let to = floor.replicas;
+            self.trail.findings[floor.finding].limit = Some(Rescale { from, to });
+        }
+    }
+
+    /// Keeps missing data out of the explanation of a scale-up, because it cannot affect one.
+    fn drop_findings_during_scale_up(&mut self, merged: &Merged) {
         if merged.proposal > Some(self.current) {
+            let findings = &mut self.trail.findings;
             findings.retain(|it| it.cause.missing_pods().is_none() && !matches!(it.cause, Cause::FadingRates { .. }));
         }
-        estimate
     }
-}
-
-/// Subtracts the pods whose load the proposal of a per-pod metric already assumes (R10).
-fn not_yet_assumed(unready: Replicas, step: &MetricStep) -> Replicas {
-    let assumed = step.pods.map_or(0, |pods| pods.young + pods.missing + pods.unready);
-    Replicas::new(unready.get().saturating_sub(u32::try_from(assumed).unwrap_or(u32::MAX)))
 }

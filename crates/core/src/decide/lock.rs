@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::Pipeline;
 use crate::decision::LimitCause;
 use crate::history::Gap;
-use crate::{Direction, Limit, Replicas, Rollout};
+use crate::{Direction, Limit, Replicas};
 
 impl Pipeline<'_> {
     pub(super) fn lock(&mut self, wanted: Replicas) -> Replicas {
@@ -36,7 +36,10 @@ impl Pipeline<'_> {
 
     /// Returns the lock that does not depend on the metrics, if any: a rollout or clock skew.
     fn target_lock(&self) -> Option<LimitCause> {
-        let rollout = self.observation.rollout.filter(|rollout| self.rollout_blocks(rollout));
+        let rollout = self
+            .observation
+            .rollout
+            .filter(|rollout| rollout.is_in_progress(self.now));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
         rollout.map(LimitCause::Rollout).or(skew)
     }
@@ -60,13 +63,5 @@ impl Pipeline<'_> {
             let metric = metric.clone();
             Some((LimitCause::AwaitsSamples { metric }, Some(*until)))
         })
-    }
-
-    /// Returns whether the rollout still blocks scaling down. A stuck rollout is ignored after its progress deadline.
-    fn rollout_blocks(&self, rollout: &Rollout) -> bool {
-        match rollout {
-            Rollout::GenerationLags => true,
-            Rollout::Updating { until, .. } => until.is_none_or(|until| self.now < until),
-        }
     }
 }

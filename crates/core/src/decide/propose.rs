@@ -55,7 +55,7 @@ impl Pipeline<'_> {
     /// - `averageValue` (R7) gives `ceil(total / target)`. It ignores the number of Ready pods, so that failing pods do
     ///   not cause a scale-down.
     /// - `value` (R8) multiplies the ratio by the Ready replicas to scale up. Otherwise every evaluation would multiply
-    ///   the count again while pods start. To scale down, it multiplies by `spec.replicas`.
+    ///   the count again while pods start. To scale down, it multiplies by the replicas that have started.
     pub(super) fn propose(&self, metric: &MetricPolicy, target: Target, load: Quantity) -> Proposal {
         let load = load.or_zero_if_negative();
         let total = Ratio::new(load, target.amount());
@@ -79,7 +79,7 @@ impl Pipeline<'_> {
         } else {
             match (ratio.cmp_one(), target.kind()) {
                 (Ordering::Equal, _) => (self.current, Basis::WithinTolerance),
-                (Ordering::Less, TargetKind::Value) => (ratio.times_ceil(self.current), Basis::BelowTarget),
+                (Ordering::Less, TargetKind::Value) => (ratio.times_ceil(self.started_replicas()), Basis::BelowTarget),
                 (Ordering::Greater, TargetKind::Value) => self.scale_up_by_ratio(metric, ratio),
                 (Ordering::Less, TargetKind::AverageValue | TargetKind::Utilization) => {
                     (desired_replicas(load, target.amount()), Basis::BelowTarget)
@@ -94,6 +94,15 @@ impl Pipeline<'_> {
             ratio,
             compared,
             basis,
+        }
+    }
+
+    /// Returns the replicas that are Ready or have been. If none is known to, the metric says nothing about a part of
+    /// them, so all count.
+    fn started_replicas(&self) -> Replicas {
+        match self.startup {
+            Some(startup) if startup.started > Replicas::ZERO => startup.started.min(self.current),
+            Some(_) | None => self.current,
         }
     }
 

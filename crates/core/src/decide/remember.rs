@@ -10,6 +10,17 @@ use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
 use crate::{Cause, Change, ChangeCause, History, Replicas, Standing};
 
+/// What an evaluation adds to the scale-down window.
+enum Entry {
+    /// This recommendation.
+    New(Replicas),
+    /// The previous recommendation again, or this count if that is higher.
+    ///
+    /// This is the entry for a brief loss of data. Its own low result would use up the window, and the current count
+    /// would restart the window at each failed query or replaced pod.
+    Previous { at_least: Option<Replicas> },
+}
+
 impl Pipeline<'_> {
     /// Detects three events: an external change of the replica count, the start of active scaling, and lost history.
     ///
@@ -83,56 +94,76 @@ impl Pipeline<'_> {
 
     /// Records the recommendation in the stabilization windows and returns it. If no metric made a proposal, the
     /// recommendation is the current count.
-    ///
-    /// A brief loss of data keeps the previous recommendation in the window for longer. Its own low result would use up
-    /// the window, and the current count would restart it at each failed query or replaced pod.
     pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Estimate) -> Replicas {
-        let Merged {
-            proposal,
-            may_scale_down,
-        } = *merged;
-        let wanted = proposal.unwrap_or(self.current).max(estimate.lasting);
-        let lasting = if may_scale_down {
-            self.without_removed_pods(stored, wanted).max(estimate.lasting)
+        let wanted = merged.proposal.unwrap_or(self.current).max(estimate.lasting);
+        let entry = if merged.may_scale_down {
+            self.entry_from_usable_data(stored, wanted, estimate)
         } else {
-            wanted
+            self.entry_while_blocked(wanted, estimate)
         };
-        // Record a scheduled minimum too, so that the scale-down window applies when it ends (R32).
-        let held = lasting.max(self.details.scheduled.minimum_replicas(self.policy.bounds));
-        let is_brief = if may_scale_down {
-            estimate.is_brief
-        } else {
-            self.is_brief_failure()
+        self.record_in_scale_down_window(&entry);
+        self.fill_in_missed_readings(stored, wanted);
+        self.record_in_scale_up_window(merged, wanted);
+        wanted
+    }
+
+    fn entry_from_usable_data(&self, stored: &History, wanted: Replicas, estimate: Estimate) -> Entry {
+        let mut replicas = self.without_removed_pods(stored, wanted).max(estimate.lasting);
+        replicas = replicas.max(self.scheduled_minimum());
+        if self.history.had_outage {
+            // Clients may need longer than the lock to return, so a whole window follows it.
+            return Entry::New(replicas.max(self.current));
+        }
+        if estimate.is_brief && replicas <= self.current {
+            let at_least = Some(replicas);
+            return Entry::Previous { at_least };
+        }
+        Entry::New(replicas)
+    }
+
+    /// Returns the entry while a metric blocks scaling down. `wanted` is then at least the current count (R14).
+    fn entry_while_blocked(&self, wanted: Replicas, estimate: Estimate) -> Entry {
+        let replicas = wanted.max(self.scheduled_minimum());
+        if replicas > self.current || !self.is_brief_failure() {
+            return Entry::New(replicas);
+        }
+        // The remaining data can show that the load has risen.
+        let at_least = match self.trail.asked {
+            Asked::Merged { proposal, .. } => Some(proposal.max(estimate.lasting)),
+            Asked::Nothing | Asked::Disabled | Asked::Unread { .. } => None,
         };
-        // If scaling down is blocked, merging has already raised the proposal to the current count (R14).
-        if held > self.current || !is_brief {
-            self.history
-                .shrink
-                .record(held, self.now, self.policy.scale_down.window);
-        } else {
-            let shrink = &mut self.history.shrink;
-            shrink.extend_open_to(self.now);
-            // The remaining data can show that the load has risen.
-            if let Asked::Merged { proposal, .. } = self.trail.asked {
-                let least = if may_scale_down {
-                    held
-                } else {
-                    proposal.max(estimate.lasting)
-                };
-                if shrink.as_slice().last().is_none_or(|open| open.max < least) {
-                    shrink.record(least, self.now, self.policy.scale_down.window);
+        Entry::Previous { at_least }
+    }
+
+    /// Returns the scheduled minimum. It counts as a recommendation, so that the window applies when it ends (R32).
+    fn scheduled_minimum(&self) -> Replicas {
+        self.details.scheduled.minimum_replicas(self.policy.bounds)
+    }
+
+    fn record_in_scale_down_window(&mut self, entry: &Entry) {
+        let window = self.policy.scale_down.window;
+        let runs = &mut self.history.shrink;
+        match *entry {
+            Entry::New(replicas) => runs.record(replicas, self.now, window),
+            Entry::Previous { at_least } => {
+                runs.extend_open_to(self.now);
+                if let Some(replicas) = at_least
+                    && runs.as_slice().last().is_none_or(|previous| previous.max < replicas)
+                {
+                    runs.record(replicas, self.now, window);
                 }
             }
         }
-        self.fill_in_missed_readings(stored, wanted);
-        // An unusable metric does not turn the scale-up window off, as long as another one makes a proposal.
-        if may_scale_down || wanted > self.current || matches!(self.trail.asked, Asked::Merged { .. }) {
+    }
+
+    fn record_in_scale_up_window(&mut self, merged: &Merged, wanted: Replicas) {
+        // An unusable metric does not turn this window off, as long as another one makes a proposal.
+        let has_proposal = merged.may_scale_down || matches!(self.trail.asked, Asked::Merged { .. });
+        if has_proposal || wanted > self.current {
             let last_failure = self.failures(&self.history).into_iter().map(|(_, since)| since).max();
-            self.history
-                .growth
-                .record_after(last_failure, wanted, self.now, self.policy.scale_up.window);
+            let window = self.policy.scale_up.window;
+            self.history.growth.record_after(last_failure, wanted, self.now, window);
         }
-        wanted
     }
 
     /// Returns the highest recommendation that recently removed pods may cause, which is the previous one.

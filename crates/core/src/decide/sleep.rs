@@ -19,7 +19,7 @@ const ONE: Replicas = Replicas::new(1);
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Work {
     None,
-    /// The metric failed briefly, or pods turned unready. That delays a scale to zero, but does not restart its timer.
+    /// The metric failed briefly. That delays a scale to zero, but does not restart its timer.
     BrieflyUnknown,
     /// The named metric is missing or 0, but the user's settings say that this does not prove idleness.
     MayBeAbsent(String),
@@ -109,10 +109,11 @@ impl Pipeline<'_> {
         };
         let steps = self.policy.metrics.iter().zip(&self.trail.metrics);
         let work = steps.filter_map(|(metric, step)| self.work(metric, step)).max();
+        let startup_ends = self.startup_ends();
         let sleep = &mut self.history.sleep;
         match work {
             Some(Work::None) => {
-                let since = *sleep.idle_since.insert(known.unwrap_or(self.now));
+                let since = startup_ends.unwrap_or_else(|| *sleep.idle_since.insert(known.unwrap_or(self.now)));
                 let until = since.saturating_add(after.duration()).unwrap_or(Timestamp::MAX);
                 if self.now >= until {
                     return true;
@@ -126,6 +127,16 @@ impl Pipeline<'_> {
         false
     }
 
+    /// Returns the progress deadline of a woken target, while none of its pods has been Ready. The idle time begins only
+    /// then, because otherwise a pod that starts slowly would never serve the work that woke it.
+    fn startup_ends(&self) -> Option<Timestamp> {
+        let startup = self.startup.filter(|it| it.started == Replicas::ZERO)?;
+        let mut changes = self.history.changes.as_slice().iter();
+        let woken = changes.rfind(|change| change.from == Replicas::ZERO)?.at;
+        let deadline = woken.checked_add(startup.progress_deadline).ok()?;
+        (self.now < deadline).then_some(deadline)
+    }
+
     /// Returns what the metric shows about pending work, or `None` if the metric cannot be read without pods.
     fn work(&self, metric: &MetricPolicy, step: &MetricStep) -> Option<Work> {
         let Some(target) = metric.target else {
@@ -136,8 +147,6 @@ impl Pipeline<'_> {
         let estimated_since = self.history.estimated_since.get(&metric.name).copied();
         let forecast = self.details.forecasts.get(&metric.name);
         let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));
-        let mut findings = self.details.findings.iter();
-        let has_unready_replicas = findings.any(|it| it.is_about(&metric.name) && it.cause.is_unready_replicas());
         Some(match step.blocks_since().or(estimated_since) {
             _ if load > above || expects_work || self.is_infinite(metric) => Work::Some,
             Some(since) if self.is_brief(since) => Work::BrieflyUnknown,
@@ -145,7 +154,6 @@ impl Pipeline<'_> {
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
                 Work::MayBeAbsent(metric.name.clone())
             }
-            None if has_unready_replicas => Work::BrieflyUnknown,
             None => Work::None,
         })
     }
@@ -172,6 +180,8 @@ impl Pipeline<'_> {
             return stable;
         }
         self.trail.limits.clear();
+        // Unready replicas do not hide work, because a metric shows it even without pods.
+        self.trail.findings.retain(|it| it.cause.unready_replicas().is_none());
         self.history.sleep.last_replica = Some(LastReplica::Goes);
         Replicas::ZERO
     }

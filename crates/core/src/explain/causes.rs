@@ -10,20 +10,15 @@ use crate::{Cause, Finding, Replicas};
 /// the status.
 const LONGEST_SELECTOR: usize = 100;
 
-/// The end of the message of each check that holds a scale-down.
-pub(super) const SKIP: &str = " (dataChecks: Disabled skips this check)";
-
 /// Returns the message for a finding of the data checks, including how the finding limits a scale-down.
 pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
     let limit = finding.limit.map(|limit| {
         let floor = limit.to;
-        let pod = if finding.cause.is_unready_replicas() {
-            "an unready pod"
-        } else {
-            "a pod without data"
-        };
-        format!("a scale-down stops at {floor}, because {pod} counts as fully loaded: ")
+        if finding.cause.unready_replicas().is_some() {
+            return format!("{floor} replicas stay, because ");
+        }
+        format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
     });
     let (since, limit) = (since.unwrap_or_default(), limit.unwrap_or_default());
     format!("{limit}{since}{}", cause(&finding.cause))
@@ -115,7 +110,16 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::UnreadyReplicas { count } => hold(
             &format!("{} turned unready, so the query may lack their load", pods(*count)),
-            "when they are Ready again, and the query has had time to show it",
+            "when they have been Ready for the query's range, or when the other pods are too many for the load",
+        ),
+        Cause::StuckReplicas { count } => format!(
+            "{} turned unready, and some have been for two minutes, so the query may lack their load; find the cause \
+             with kubectl describe pod, or set dataChecks: Disabled if they are unready on purpose",
+            pods(*count)
+        ),
+        Cause::StartingPods { count } => hold(
+            &format!("pods are being replaced, and {count} of them have not been scraped yet"),
+            "when every new pod has been scraped",
         ),
         Cause::ResumedPods { count } => hold(
             &format!(
@@ -236,7 +240,7 @@ fn range(length: SignedDuration) -> String {
 }
 
 fn hold(found: &str, end: &str) -> String {
-    format!("{found}; this ends {end}{SKIP}")
+    format!("{found}; this ends {end}")
 }
 
 fn pods(count: Replicas) -> String {

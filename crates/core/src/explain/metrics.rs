@@ -6,7 +6,7 @@ use super::readings::{blocks, partial, reading};
 use super::{causes, decimal, planned, put, queue, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
-use crate::policy::{GROWTH_SETTLE, Source};
+use crate::policy::Source;
 use crate::queue::{QueueLoad, QueuePart};
 use crate::{Cause, Decision, PartialCause, Quantity, Reading, Replicas, Target, TargetKind};
 
@@ -60,20 +60,14 @@ const fn is_warned(reading: &Reading) -> bool {
 }
 
 /// Returns the messages of a metric's findings or its remedy, each after a semicolon. Omits `CannotWake`, which
-/// `last_replica` reports. During a scale-up and its first minute, data is expected to be missing, so the messages do
-/// not say how to skip a check.
+/// `last_replica` reports.
 fn findings(decision: &Decision, step: &MetricStep) -> String {
     if let Some(remedy) = remedy(decision, step) {
         return format!("; {remedy}");
     }
     let findings = decision.findings(&step.metric);
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
-    let text = findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding));
-    let changes = &decision.history.changes;
-    if decision.desired > decision.current || changes.have_replicas_come(GROWTH_SETTLE.duration(), decision.at) {
-        return text.replace(causes::SKIP, "");
-    }
-    text
+    findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding))
 }
 
 /// Returns the remedy for a query that returns NaN or several series, unless a data check has found the cause.
@@ -107,7 +101,7 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     }
 }
 
-/// Describes the metrics that limit a scale-down because some pods have no data. Returns `None` if there are none.
+/// Describes the metrics that limit a scale-down because some pods have no data, or turned unready. Returns `None` if there are none.
 pub fn estimated(decision: &Decision) -> Option<String> {
     let limits = |step: &&MetricStep| decision.findings(&step.metric).any(|finding| finding.limit.is_some());
     let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));

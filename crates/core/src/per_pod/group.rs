@@ -14,13 +14,16 @@ pub(super) struct Groups {
     pub(super) young: Vec<Share>,
     /// The resource requests of pods that have not started or are not Ready.
     pub(super) unready: Vec<Quantity>,
+    /// The number of pods in `unready` that are running.
+    pub(super) warming_up: i128,
     /// The resource requests of pods without a sample.
     pub(super) missing: Vec<Quantity>,
 }
 
 enum Group {
     Ended,
-    Unready,
+    Pending,
+    WarmingUp,
     Missing,
     Young(PodSample),
     Measured(PodSample),
@@ -38,7 +41,11 @@ impl Groups {
             };
             match group(metric, pod) {
                 Group::Ended => {}
-                Group::Unready => groups.unready.push(base),
+                Group::Pending => groups.unready.push(base),
+                Group::WarmingUp => {
+                    groups.unready.push(base);
+                    groups.warming_up += 1;
+                }
                 Group::Missing => groups.missing.push(base),
                 Group::Young(sample) => groups.young.push(share(sample)),
                 Group::Measured(sample) => groups.measured.push(share(sample)),
@@ -53,6 +60,7 @@ impl Groups {
             young,
             unready,
             missing,
+            ..
         } = self;
         PodCounts {
             measured: measured.len(),
@@ -82,7 +90,7 @@ fn group(metric: &PodMetric<'_>, pod: &Pod) -> Group {
         return Group::Ended;
     }
     if pod.phase == PodPhase::Pending {
-        return Group::Unready;
+        return Group::Pending;
     }
     let Some(sample) = metric.samples.get(&pod.name).copied() else {
         return Group::Missing;
@@ -103,7 +111,7 @@ fn group(metric: &PodMetric<'_>, pod: &Pod) -> Group {
             (initialization.duration(), readiness_delay.duration()),
         ) =>
         {
-            Group::Unready
+            Group::WarmingUp
         }
         WarmUp::Sample | WarmUp::Ready { .. } | WarmUp::Cpu { .. } => Group::Measured(sample),
     }

@@ -111,7 +111,6 @@ pub(super) const TOPICS: &[Topic] = &[
                 2,
                 4,
             ),
-            row("K38", "target 100 per pod, 4 pods, two at 50 and two pending", 1, 2),
             row(
                 "R10",
                 "target 100 per pod, 4 pods, two at 20 and two that have just started at 1",

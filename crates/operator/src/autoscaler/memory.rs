@@ -15,7 +15,7 @@ use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
 use crate::workload::scale_target::KindHandle;
-use crate::workload::shortage::{REPORT_AFTER, Shortage};
+use crate::workload::shortage::Shortage;
 
 /// The history of decisions, and the facts about the target that one evaluation passes to the next.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub(crate) struct Memory {
     pub history: History,
     /// Whether the history's readiness data must be stored in the status for the next leader.
     pub stores_readiness: bool,
-    /// The replicas that turned unready, if a query can estimate their load (R2).
+    /// The recent Ready counts, if a rule needs them (R2, R8, R25).
     pub readiness_loss: ReadinessLoss,
     /// The UID of the target that the history belongs to.
     pub target_uid: Option<String>,
@@ -77,9 +77,15 @@ impl Memory {
         let estimated = status.current_metrics.iter().filter(is_fresh);
         let estimated = estimated.filter_map(|metric| Some((metric.name.clone(), metric.since.as_ref()?.0)));
         history.estimated_since = estimated.collect();
+        let not_ready_since = status.not_ready_since.as_ref().map(|since| since.0);
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         Self {
-            readiness_loss: resume_readiness_loss(whole, &history, when.now),
+            readiness_loss: ReadinessLoss::resume(
+                whole.readiness_loss.as_deref(),
+                not_ready_since,
+                &mut history,
+                when.now,
+            ),
             history,
             cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
             stores_readiness: status.readiness.is_some(),
@@ -102,8 +108,10 @@ impl Memory {
         let text = &self.history.encode();
         let (last_replicas, asleep_since) = (self.history.last_replicas, self.history.sleep.since);
         let estimated_since = std::mem::take(&mut self.history.estimated_since);
+        let had_outage = self.history.had_outage;
         self.history = when.history(Stored::Memory { text, last_replicas }, self.history.readiness.clone());
         self.history.estimated_since = estimated_since;
+        self.history.had_outage = had_outage;
         self.history.sleep.since = asleep_since;
         self.latencies.clear();
     }
@@ -140,20 +148,6 @@ impl Memory {
         }
         change
     }
-}
-
-/// Restores the replicas that turned unready. If the status shows neither those nor new ones, all replicas were Ready.
-/// So an outage also counts if it began while no operator ran.
-fn resume_readiness_loss(status: &v1beta1::Status, history: &History, now: Timestamp) -> ReadinessLoss {
-    if let Some(text) = &status.readiness_loss {
-        return ReadinessLoss::decode(text, now).unwrap_or_default();
-    }
-    let may_have_new_pods =
-        status.base.not_ready_since.is_some() || history.changes.have_replicas_come(REPORT_AFTER * 2, now);
-    if may_have_new_pods || !history.acting {
-        return ReadinessLoss::default();
-    }
-    ReadinessLoss::new(history.last_replicas.unwrap_or_default())
 }
 
 /// The circumstances in which a stored history is loaded.

@@ -9,7 +9,7 @@ use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Ready
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
-use autoscaler_core::{Policy, Seconds, Target};
+use autoscaler_core::{Policy, Seconds, Target, WhenMissing, WhenNan};
 use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse, Remedy, advised_range, ignored_rules};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
@@ -363,6 +363,14 @@ impl QueryMetric {
     /// Returns whether the query is meant to show work while the target has no pods (R25, R39).
     pub(crate) fn may_wake(&self) -> bool {
         self.checks.per_pod.is_none() && QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
+    }
+
+    /// Returns whether the data checks need the target's state even if the replica count does not change. They need it to
+    /// find the series of its pods, to verify that a missing result means no load, or because no probe will follow.
+    pub(crate) fn needs_target_in_steady_state(&self) -> bool {
+        let checks = &self.checks;
+        let may_count_as_zero = checks.when_missing == Some(WhenMissing::Zero) || checks.when_nan == WhenNan::Zero;
+        checks.per_pod.is_some() || may_count_as_zero || self.query.has_unknown_series()
     }
 
     /// Compiles the query of `busyPods` or `maxReplicasFrom`.

@@ -42,6 +42,7 @@ impl Decided {
         inputs.schedules = seen.spec.schedules();
         inputs.cap_reading = seen.cap_reading.as_ref();
         inputs.queue = seen.spec.queue.as_deref().copied();
+        inputs.startup = seen.startup();
         seen.details.cap = autoscaler.memory.cap;
         seen.missing_forecasts.clear();
         let mut decision = inputs.decide(&mut seen.details, |metric, reading| {

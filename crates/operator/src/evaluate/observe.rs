@@ -9,25 +9,23 @@ use autoscaler_api::Mode;
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::history::{Readiness, Restoration, Sleep};
+use autoscaler_core::history::{Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{
-    Details, History, Observation, Reading, Replicas, Rollout, Standing, Target, TargetKind, explain,
-};
-use autoscaler_promql::{PodNames, ReadinessLoss};
+use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
+use autoscaler_promql::{PodNames, ReadinessLoss, ReadyReplicas};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
 use crate::args::MaxMode;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
-use crate::autoscaler::spec::{CompiledSpec, limited_mode};
+use crate::autoscaler::spec::{CompiledSpec, QueryMetric, limited_mode};
 use crate::context::Context;
 use crate::forecasts::Unavailable;
 use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::pods::{OwnedPod, PodsError, TargetPod, TargetPods};
-use crate::workload::scale_target::{KindError, TargetError, TargetView, last_progress, with_default_deadline};
+use crate::workload::scale_target::{KindError, Shape, TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage::{self, Subject};
 
 pub(super) use sole_writer::contended;
@@ -101,6 +99,29 @@ pub(crate) struct Seen {
     pub tool_ownership: Option<String>,
     /// The time of the observation.
     pub now: Timestamp,
+}
+
+impl Seen {
+    /// Returns the kind of workload whose rules the target's pods follow. Those of an Argo Rollout belong to ReplicaSets
+    /// that are named like a Deployment's.
+    pub(crate) fn shape_of_pods(&self) -> Shape {
+        let ScaleTargetRef { api_version, kind, .. } = &self.reference;
+        if api_version.starts_with("argoproj.io/") && kind == "Rollout" {
+            return Shape::Deployment;
+        }
+        self.target.shape
+    }
+
+    /// Returns how far the target's replicas have started, if that is known.
+    pub(crate) fn startup(&self) -> Option<Startup> {
+        let started = self.readiness_loss.started()?;
+        let removes_unready_first = matches!(self.shape_of_pods(), Shape::Deployment | Shape::ReplicaSet);
+        Some(Startup::new(
+            started,
+            self.target.progress_deadline,
+            removes_unready_first,
+        ))
+    }
 }
 
 /// The reason why an evaluation cannot make a decision.
@@ -229,8 +250,8 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             Err(obstacle) => return Err(obstacle.with_target(&target)),
         }
     }
-    note_readiness(memory, &spec, &target, now);
     let rollout = rollout(memory, &target, now);
+    note_readiness(memory, &spec, &target, rollout, now);
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
         Box::pin(watch_pods(context, watch, &namespace, &reference, &target))
             .await
@@ -268,10 +289,8 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             Mode::DryRun | Mode::Paused => Standing::Reports,
         },
     };
-    let needs_history = spec.limiting_queries().next().is_some()
-        || spec
-            .queries()
-            .any(|metric| metric.checks.needs_target_in_steady_state());
+    let needs_history =
+        spec.limiting_queries().next().is_some() || spec.queries().any(QueryMetric::needs_target_in_steady_state);
     Ok(Box::new(Seen {
         observation,
         details: Details::default(),
@@ -375,33 +394,24 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
     }
 }
 
-/// Records which replicas are no longer Ready. Metrics with a `value` target (R8) and the data checks (R2) need this.
-fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
-    let kinds = spec.policy.metrics.iter().filter_map(|metric| metric.target);
-    let has_value_target = kinds.map(Target::kind).any(|kind| kind == TargetKind::Value);
-    let is_needed = has_value_target || spec.queries().any(|metric| metric.checks.is_checked);
+/// Records which replicas are no longer Ready.
+fn note_readiness(
+    memory: &mut Memory,
+    spec: &CompiledSpec,
+    target: &TargetView,
+    rollout: Option<Rollout>,
+    now: Timestamp,
+) {
+    let observed = ReadyReplicas {
+        ready: target.ready,
+        replicas: target.replicas.unwrap_or_default(),
+        template: target.template.as_deref(),
+        rollout,
+        now,
+    };
+    let queries: Vec<_> = spec.queries().map(|it| (&it.checks, it.query.look_back())).collect();
     let readiness = &mut memory.history.readiness;
-    match (&target.template, target.ready, target.replicas) {
-        (Some(template), Some(ready), Some(replicas)) if is_needed => readiness.observe(template, ready, replicas, now),
-        _ => *readiness = Readiness::default(),
-    }
-    // Store the readiness in the status only while a metric needs it. Otherwise every pod that becomes Ready would
-    // cause a status write.
-    let matters = spec
-        .queries()
-        .any(|it| readiness.turned_unready(it.query.look_back(), now).is_some());
-    memory.stores_readiness = has_value_target || matters;
-
-    let estimating = spec
-        .queries()
-        .filter(|it| it.checks.is_checked && it.checks.can_estimate);
-    let look_back = estimating.map(|it| it.query.look_back()).max();
-    match (look_back, target.ready, target.replicas) {
-        (Some(look_back), Some(ready), Some(replicas)) => {
-            memory.readiness_loss.observe(ready, replicas, look_back, now);
-        }
-        _ => memory.readiness_loss = ReadinessLoss::default(),
-    }
+    memory.stores_readiness = observed.record(readiness, &mut memory.readiness_loss, &spec.policy, &queries);
 }
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {

@@ -124,9 +124,7 @@ async fn read_query(seen: &Seen, metric: &QueryMetric, pods: &[TargetPod], when:
     // Build the context with the target's pod names and replicas only if this query needs it at every evaluation. Most
     // queries need it only for probes.
     let context = match seen.history.as_deref() {
-        Some(history) if metric.checks.needs_target_in_steady_state() => {
-            Cow::Owned(probe_context(seen, metric, history))
-        }
+        Some(history) if metric.needs_target_in_steady_state() => Cow::Owned(probe_context(seen, metric, history)),
         Some(_) | None => Cow::Borrowed(&metric.checks),
     };
     let measured = prometheus.measure(&metric.query, &pods, &context, when.deadline).await;

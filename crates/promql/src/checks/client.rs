@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use super::inspect::inspect;
 use super::probing::Probes;
 use super::ranges::check_rates;
+use super::understated::unready_replicas_without_probe;
 use super::{Checked, ProbeContext, after_query, before_change};
 use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
@@ -58,7 +59,11 @@ impl Prometheus {
             && matches!(&response.value, Value::Vector(series) if !series.is_empty());
         let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
         let probes = Probes::new(self, query, context, None, deadline);
-        let checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
+        let mut checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
+        if context.is_checked && query.has_unknown_series() && checked.reading.value().is_some() {
+            let unready = unready_replicas_without_probe(query.look_back(), context);
+            checked.causes.extend(unready);
+        }
         Measured {
             checked: probes.with_warnings(checked),
             is_infinite,

@@ -1,6 +1,6 @@
 //! The settings and replica counts that the data checks need.
 
-use autoscaler_core::{History, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_core::{FAULT_DELAY, History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
 use super::readiness_loss::ReadinessLoss;
@@ -27,8 +27,8 @@ pub struct ProbeContext {
     pub when_nan: WhenNan,
     /// The labels of `perPod`.
     pub per_pod: Option<PodLabels>,
-    /// Whether a pod without data can be counted as one fully loaded replica. True if the metric uses `averageValue`
-    /// and `spec.membership` is not set.
+    /// Whether a pod without data can be counted as one fully loaded replica, and unready replicas lock a scale-down.
+    /// True if the metric uses `averageValue` and `spec.membership` is not set.
     pub can_estimate: bool,
     /// The evaluation interval, which an advised range must cover.
     pub interval: SignedDuration,
@@ -63,12 +63,6 @@ impl ProbeContext {
         }
     }
 
-    /// Returns whether the checks need the target's state even if the replica count does not change. They need it to
-    /// find the series of its pods, or to verify that a missing result means no load.
-    pub fn needs_target_in_steady_state(&self) -> bool {
-        self.per_pod.is_some() || self.when_missing == Some(WhenMissing::Zero) || self.when_nan == WhenNan::Zero
-    }
-
     /// Returns whether `whenMissing` or `whenNaN` makes this reading count as no load.
     pub fn counts_as_zero(&self, reading: &Reading) -> bool {
         matches!(reading, Reading::Missing { .. }) && self.when_missing == Some(WhenMissing::Zero)
@@ -91,6 +85,8 @@ pub struct Workload {
     /// The number of pods that were just removed while other pods lacked data. The removed pods may still be scraped,
     /// so they are subtracted from the pods with data. Otherwise they would hide the missing ones.
     pub stopping: Replicas,
+    /// Whether some metric has lacked data for [`FAULT_DELAY`] without a break.
+    pub has_lasting_loss: bool,
     /// Whether replicas were added within the lookback.
     pub has_scaled_up: bool,
     /// Whether replicas were removed within the last six minutes.
@@ -116,8 +112,10 @@ impl Workload {
                 .get()
                 .saturating_sub(replicas.get()),
         );
+        let mut losses = history.estimated_since.values().chain(history.not_fresh_since.values());
         Self {
             replicas,
+            has_lasting_loss: losses.any(|since| now.duration_since(*since) >= FAULT_DELAY),
             stopping: if history.estimated_since.is_empty() {
                 Replicas::ZERO
             } else {

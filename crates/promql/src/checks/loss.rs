@@ -96,8 +96,8 @@ pub(super) async fn find_selector_loss<S: Store>(
     if !may_lack_pods {
         return Ok(None);
     }
-    match unscraped(selected, &suppliers, &scrapes, context) {
-        Some(0) => Ok(None),
+    let lacking = match unscraped(selected, &suppliers, &scrapes, context) {
+        Some(0) => None,
         Some(count) => {
             let count = as_replicas(count);
             if let Some(target) = current.without_backend.first()
@@ -106,10 +106,18 @@ pub(super) async fn find_selector_loss<S: Store>(
                 return Ok(Some(cause));
             }
             let selector = selected.leaf.name();
-            Ok(Some(Cause::UnscrapedPods { selector, count }))
+            Some(Cause::UnscrapedPods { selector, count })
         }
-        None => silent(store, selected, &suppliers, &scrapes, context).await,
+        None => silent(store, selected, &suppliers, &scrapes, context).await?,
+    };
+    // In a long rollout or a drain of nodes, some pod always lacks data, but each only briefly.
+    if let Some(count) = lacking.as_ref().and_then(Cause::missing_pods)
+        && workload.has_lasting_loss
+        && store.new_suppliers(scope).await? >= count.get().into()
+    {
+        return Ok(Some(Cause::StartingPods { count }));
     }
+    Ok(lacking)
 }
 
 /// Returns the cause for a scrape target that counts as down because its exporter has lost its backend, if it is one.
@@ -203,28 +211,24 @@ pub(super) async fn find_short_range<S: Store>(
     replicas: Option<Replicas>,
 ) -> Result<Option<Cause>, Failure> {
     let mut estimate = None;
-    let has_series = |selected: &Selected<'_, S::Scope>| selected.current.series > 0 || selected.is_sparse();
-    let have_all_stopped = !selectors.iter().any(has_series);
+    let have_all_stopped = !selectors.iter().any(Selected::has_current_series);
     for selected in selectors {
         let Selected { leaf, scope, delay, .. } = selected;
-        let mut is_short = false;
-        if leaf.over_time {
-            let range = selected.range.clone()?;
-            is_short = has_series(selected) && lacks_samples(&range);
-            if has_series(selected) && !is_short && range.is_uneven() {
-                let resumed = store.resumed(scope, *delay).await?;
-                is_short = resumed.saturating_mul(10) > range.series;
-                let reads_low = resumed > 0 && !leaf.lingers && !selected.current.pods.is_empty();
-                if reads_low
-                    && !is_short
-                    && let Some(replicas) = replicas
-                {
-                    let share = resumed.saturating_mul(replicas.get().into()).div_ceil(range.series);
-                    let count = Replicas::saturating(share.into());
-                    estimate = strictest([estimate, Some(Cause::ResumedPods { count })]);
-                }
-            }
+        let coverage = if leaf.over_time {
+            coverage(store, selected).await?
+        } else {
+            Coverage::Full
+        };
+        if let Coverage::FewResumed { resumed, series } = coverage
+            && let Some(replicas) = replicas
+            && !leaf.lingers
+            && !selected.current.pods.is_empty()
+        {
+            let share = resumed.saturating_mul(replicas.get().into()).div_ceil(series);
+            let count = Replicas::saturating(share.into());
+            estimate = strictest([estimate, Some(Cause::ResumedPods { count })]);
         }
+        let is_short = matches!(coverage, Coverage::Short);
         if !is_short && !have_all_stopped {
             continue;
         }
@@ -244,8 +248,46 @@ pub(super) async fn find_short_range<S: Store>(
     Ok(estimate)
 }
 
-/// Returns whether a range has too few samples to be trusted. That is the case if all series are new, or if the missing
-/// samples exceed both one sample and a tenth of a full range.
+/// How well the samples of a selector cover its range.
+enum Coverage {
+    Full,
+    /// At most a tenth of the series were interrupted when the range began.
+    FewResumed {
+        resumed: u64,
+        series: u64,
+    },
+    Short,
+}
+
+async fn coverage<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Result<Coverage, Failure> {
+    let Selected { scope, delay, .. } = selected;
+    let range = selected.range.clone()?;
+    if !selected.has_current_series() {
+        return Ok(Coverage::Full);
+    }
+    if range.series_before == 0 {
+        return Ok(Coverage::Short);
+    }
+    if lacks_samples(&range) {
+        // Each part must be longer than a scrape interval.
+        let parts = i32::try_from((range.max_samples_before - 1).min(10)).unwrap_or(1);
+        if !store.is_replaced(scope, *delay, parts).await? {
+            return Ok(Coverage::Short);
+        }
+    }
+    if !range.is_uneven() {
+        return Ok(Coverage::Full);
+    }
+    let series = range.series;
+    Ok(match store.resumed(scope, *delay).await? {
+        0 => Coverage::Full,
+        resumed if resumed.saturating_mul(10) > series => Coverage::Short,
+        resumed => Coverage::FewResumed { resumed, series },
+    })
+}
+
+/// Returns whether even the longest series has too few samples to be trusted. That is the case if the missing samples
+/// exceed both one sample and a tenth of a full range.
 ///
 /// Scrape timing alone can cost one sample, and a tenth is the default tolerance. A rate that passes this check can
 /// still be too low, because `rate` extrapolates by only half a scrape interval:
@@ -256,7 +298,7 @@ pub(super) async fn find_short_range<S: Store>(
 /// | reads at least | 50 % | 62 % | 70 % | 85 % | 87 % | 89 % | 90 % |
 fn lacks_samples(range: &Range) -> bool {
     let (now, before) = (range.max_samples, range.max_samples_before);
-    range.series_before == 0 || now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9)
+    now.saturating_add(1) < before && now.saturating_mul(10) < before.saturating_mul(9)
 }
 
 fn names<'a>(pods: impl Iterator<Item = &'a PodSeries>) -> BTreeSet<&'a str> {

@@ -10,6 +10,7 @@ use autoscaler_core::Failure;
 use autoscaler_core::probe::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
+use crate::checks::NEW_FOR;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
@@ -447,6 +448,40 @@ impl Probe<'_> {
         let had = self.at_any_of(&earlier);
         let resumed = format!("({in_range} unless on (job, instance) ({active})) and ({had})");
         Some(row("resumed", &self.by("count", &[], &resumed)))
+    }
+
+    /// Returns the probe that has a result if each of the range's `parts` has a sample, and no series of the newest part
+    /// is older than the range.
+    pub(crate) fn replaced_text(&self, parts: i32) -> Option<String> {
+        let range = self.leaf.range?;
+        let part = range.checked_div(parts)?;
+        let samples = |range, ago| self.leaf.function_over_range("count_over_time", range, ago);
+        let covered = (0..parts).map(|index| self.by("count", &[], &samples(part, part * index)));
+        let covered = Vec::from_iter(covered).join(" and ");
+        let older = format!("{} and {}", samples(part, NOW), samples(range, range));
+        let older = self.by("count", &[], &older);
+        Some(row("replaced", &format!("({covered}) unless {older}")))
+    }
+
+    /// Returns the probe that counts the suppliers whose series have begun within [`NEW_FOR`].
+    pub(crate) fn new_suppliers_text(&self) -> String {
+        // Longer than the back-off of a crashing container, which must not count as new.
+        let earlier = self
+            .leaf
+            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, NEW_FOR);
+        let earlier = self.by("count", &SUPPLIER, &earlier);
+        let current = self.by("count", &SUPPLIER, &self.leaf.instant(NOW));
+        row("new", &self.by("count", &[], &format!("{current} unless {earlier}")))
+    }
+
+    /// Returns the probe that counts the series within `span` that name a pod of the target, or no pod at all.
+    pub(crate) fn maybe_own_text(&self, span: SignedDuration) -> Option<String> {
+        let selectors = self.own_pods?.matchers_unless_foreign().into_iter();
+        let counts = selectors.map(|matchers| {
+            let leaf = self.leaf.alone().within(&matchers);
+            self.by("count", &[], &leaf.function_over_range("last_over_time", span, NOW))
+        });
+        Some(row("maybe_own", &Vec::from_iter(counts).join(" or ")))
     }
 
     /// Returns PromQL for the series that existed at any of these offsets.

@@ -241,6 +241,32 @@ impl Store for Probes<'_> {
         Rows::new(&response)?.count("resumed")
     }
 
+    async fn is_replaced(&self, scope: &Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure> {
+        let response = self
+            .fetch(&scope.delayed(delay), |probe| probe.replaced_text(parts))
+            .await?;
+        Ok(Rows::new(&response)?.count("replaced")? > 0)
+    }
+
+    async fn new_suppliers(&self, scope: &Scope) -> Result<u64, Failure> {
+        Rows::new(&*self.fetch(scope, |probe| Some(probe.new_suppliers_text())).await?)?.count("new")
+    }
+
+    async fn may_be_own(&self, scope: &Scope) -> Result<bool, Failure> {
+        if self.own_pods.is_none() {
+            return Ok(true);
+        }
+        // The recent series usually decide, and the others cost more to read.
+        let scope = scope.unshared();
+        for (kind, span) in [(RequestKind::Probe, RECENT), (RequestKind::PastProbe, HISTORY)] {
+            let response = self.fetch_as(kind, &scope, |probe| probe.maybe_own_text(span)).await?;
+            if Rows::new(&response)?.count("maybe_own")? > 0 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     async fn is_steady(&self, scope: &Scope, delay: SignedDuration) -> Result<bool, Failure> {
         let response = self
             .fetch(&scope.delayed(delay), |probe| Some(probe.steady_text()))
@@ -315,6 +341,12 @@ impl Scope {
             past_pods: None,
             with_rate: None,
         }
+    }
+
+    /// Returns the same series for a probe that names the target's pods, and so cannot be shared.
+    fn unshared(&self) -> Self {
+        let picked = self.group.as_ref().map(matchers).unwrap_or_default();
+        Self::new(self.leaf.within(&picked), None)
     }
 
     fn delayed(&self, delay: SignedDuration) -> Self {

@@ -1,86 +1,163 @@
-//! Tracks the replicas that turned unready, until their recovery has left every query's lookback (R2). An unready pod
-//! gets no requests, so its series show no load.
+//! Tracks how few replicas were Ready, until their recovery has left every query's lookback (R2). An unready pod gets no
+//! requests, so its series show no load.
 //!
-//! Unlike the state of R8, this one outlasts a change of the pod template, because users restart a workload that is down.
+//! Unlike [`Readiness`](autoscaler_core::history::Readiness), the state of R8, this one outlasts a change of the pod
+//! template, because users restart a workload that is down.
 
-use autoscaler_core::Replicas;
+use autoscaler_core::{FAULT_DELAY, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::plan::LOOKBACK_DELTA;
 
-/// The maximum number of recoveries. Beyond it, the newest two are merged, which only makes replicas count for longer.
+/// The maximum number of recoveries. Beyond it, the newest two are merged, which only makes the lock last longer.
 const CAPACITY: usize = 8;
 
-/// The replicas of a target that are or recently were unready, without those that never were Ready.
+/// For this long after a scale-up, the status may not show yet that the new replicas are not Ready.
+const UNREPORTED_SHORTAGE: SignedDuration = SignedDuration::from_mins(4);
+
+/// The recent Ready counts of a target. Replicas that never were Ready are not a loss.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadinessLoss {
     /// The highest number of replicas that were Ready at the same time.
     peak: Replicas,
-    /// The number of them that are unready.
-    unready: Replicas,
-    /// Earlier values of `unready`, in descending order, each with the time at which it fell.
+    /// The number of them that are Ready.
+    ready: Replicas,
+    /// Earlier, lower values of `ready`, in ascending order, each with the time at which it rose.
     recoveries: Vec<(Replicas, Timestamp)>,
+    /// The time since which `ready` has been below `peak` without a break. It is not stored.
+    unready_since: Option<Timestamp>,
+    /// Whether the target has reported a number of Ready replicas. It is not stored.
+    is_reported: bool,
     /// The time of the last observation. It is not stored.
     observed: Timestamp,
 }
 
 impl ReadinessLoss {
-    /// Creates the state of a target that has this many Ready replicas.
-    pub fn new(ready: Replicas) -> Self {
+    /// Restores the state from `status.readinessLoss` and `status.notReadySince`. If the status has neither, all replicas
+    /// were Ready. So an outage also counts if it began while no operator ran.
+    pub fn resume(
+        stored: Option<&str>,
+        not_ready_since: Option<Timestamp>,
+        history: &mut History,
+        now: Timestamp,
+    ) -> Self {
+        if let Some(text) = stored {
+            // The text does not say for how long the replicas were unready, so assume the worst (R16).
+            history.had_outage = true;
+            let mut loss = Self::decode(text, now).unwrap_or_default();
+            loss.unready_since = not_ready_since;
+            return loss;
+        }
+        let may_have_new_pods =
+            not_ready_since.is_some() || history.changes.have_replicas_come(UNREPORTED_SHORTAGE, now);
+        if may_have_new_pods || !history.acting {
+            return Self::default();
+        }
+        let replicas = history.last_replicas.unwrap_or_default();
         Self {
-            peak: ready,
+            peak: replicas,
+            ready: replicas,
             ..Self::default()
         }
     }
 
-    /// Records the number of Ready replicas. `look_back` is the longest of the autoscaler's queries.
-    pub fn observe(&mut self, ready: Replicas, replicas: Replicas, look_back: SignedDuration, now: Timestamp) {
+    /// Records the number of Ready replicas. `look_back` is the longest of the queries that the lock applies to.
+    pub(super) fn observe(
+        &mut self,
+        ready: Option<Replicas>,
+        replicas: Replicas,
+        is_in_rollout: bool,
+        look_back: Option<SignedDuration>,
+        now: Timestamp,
+    ) {
+        // Many custom resources omit `status.readyReplicas` when it is 0, and others never have it.
+        if ready.is_none() && !self.is_reported {
+            *self = Self::default();
+            return;
+        }
+        let ready = ready.unwrap_or_default();
+        self.is_reported = true;
         self.observed = now;
-        self.recoveries.push((self.unready, now));
+        if self.ready < self.peak {
+            self.recoveries.push((self.ready, now));
+        }
         // Surge pods and removed pods never count.
         self.peak = self.peak.max(ready).min(replicas);
-        self.unready = Replicas::new(self.peak.get().saturating_sub(ready.get()));
+        self.ready = ready.min(self.peak);
+
         // An offset or late samples show a recovery later.
-        let horizon = look_back + LOOKBACK_DELTA;
+        let horizon = look_back.map_or(SignedDuration::ZERO, |look_back| look_back + LOOKBACK_DELTA);
         self.recoveries
-            .retain(|(count, at)| *count > self.unready && now.duration_since(*at) < horizon);
+            .retain(|(fewer, at)| *fewer < self.ready && now.duration_since(*at) < horizon);
         if self.recoveries.len() > CAPACITY {
             self.recoveries.truncate(CAPACITY);
             self.recoveries[CAPACITY - 1].1 = now;
         }
+
+        // A rolling update takes a part of the pods away for as long as it lasts.
+        let is_planned = is_in_rollout && self.unready() <= self.ready;
+        if self.ready == self.peak || is_planned {
+            self.unready_since = None;
+        } else {
+            self.unready_since.get_or_insert(now);
+        }
     }
 
-    /// Returns the most replicas that were unready at the same time within the last `period`.
-    pub(super) fn within(&self, period: SignedDuration) -> Replicas {
+    /// Returns the replicas that are Ready or have been, if the target reports its Ready replicas.
+    pub fn started(&self) -> Option<Replicas> {
+        self.is_reported.then_some(self.peak)
+    }
+
+    /// Returns the fewest replicas that were Ready within the last `period`, if any turned unready.
+    pub(super) fn fewest_ready(&self, period: SignedDuration) -> Option<Replicas> {
         let mut recoveries = self.recoveries.iter();
         let recent = recoveries.find(|(_, at)| self.observed.duration_since(*at) < period);
-        recent.map_or(self.unready, |(count, _)| *count).min(self.peak)
+        let fewest = recent.map_or(self.ready, |(fewer, _)| *fewer);
+        (fewest < self.peak).then_some(fewest)
     }
 
-    /// Encodes the state for `status.readinessLoss`, such as `10 2 8@1795348000000`. Returns `None` if no replica counts,
-    /// so that a new Ready pod causes no status write.
+    /// Returns the number of unready replicas, if there have been some for [`FAULT_DELAY`] without a break.
+    pub(super) fn lasting(&self) -> Option<Replicas> {
+        let since = self.unready_since?;
+        (self.observed.duration_since(since) >= FAULT_DELAY).then(|| self.unready())
+    }
+
+    fn unready(&self) -> Replicas {
+        self.below_peak(self.ready)
+    }
+
+    fn below_peak(&self, count: Replicas) -> Replicas {
+        Replicas::new(self.peak.get().saturating_sub(count.get()))
+    }
+
+    /// Encodes the state for `status.readinessLoss`, such as `10 2 8@1795348000000`: the peak, and how far below it the
+    /// Ready count is and was. Returns `None` without a loss, so that a new Ready pod causes no status write.
     pub fn encode(&self) -> Option<String> {
-        if self.unready == Replicas::ZERO && self.recoveries.is_empty() {
+        if self.ready == self.peak && self.recoveries.is_empty() {
             return None;
         }
-        let mut words = vec![self.peak.to_string(), self.unready.to_string()];
-        for (count, at) in &self.recoveries {
-            words.push(format!("{count}@{}", at.as_millisecond()));
+        let mut words = vec![self.peak.to_string(), self.unready().to_string()];
+        for (fewer, at) in &self.recoveries {
+            words.push(format!("{}@{}", self.below_peak(*fewer), at.as_millisecond()));
         }
         Some(words.join(" "))
     }
 
     /// Parses a stored state. Times after `now` come from a wrong clock, and count as `now` (R17).
-    pub fn decode(text: &str, now: Timestamp) -> Option<Self> {
+    fn decode(text: &str, now: Timestamp) -> Option<Self> {
         let replicas = |word: &str| word.parse().ok().map(Replicas::new);
         let mut words = text.split_ascii_whitespace();
-        let mut loss = Self::new(replicas(words.next()?)?);
-        loss.unready = replicas(words.next()?)?;
-        loss.observed = now;
+        let mut loss = Self {
+            peak: replicas(words.next()?)?,
+            is_reported: true,
+            observed: now,
+            ..Self::default()
+        };
+        loss.ready = loss.below_peak(replicas(words.next()?)?);
         for word in words {
-            let (count, at) = word.split_once('@')?;
+            let (unready, at) = word.split_once('@')?;
             let at = Timestamp::from_millisecond(at.parse().ok()?).ok()?;
-            loss.recoveries.push((replicas(count)?, at.min(now)));
+            loss.recoveries.push((loss.below_peak(replicas(unready)?), at.min(now)));
         }
         Some(loss)
     }
@@ -94,12 +171,26 @@ mod tests {
 
     const LOOK_BACK: SignedDuration = SignedDuration::from_mins(2);
 
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(1_795_348_000 + second).unwrap()
+    }
+
+    impl ReadinessLoss {
+        fn see(&mut self, ready: Option<u32>, replicas: u32, now: Timestamp) {
+            let (ready, replicas) = (ready.map(Replicas::new), Replicas::new(replicas));
+            self.observe(ready, replicas, false, Some(LOOK_BACK), now);
+        }
+
+        fn fewest(&self) -> Option<u32> {
+            self.fewest_ready(LOOK_BACK).map(Replicas::get)
+        }
+    }
+
     /// Returns the state after these pairs of Ready and desired replicas, `step` seconds apart.
     fn after(step: i64, counts: &[(u32, u32)]) -> ReadinessLoss {
         let mut loss = ReadinessLoss::default();
         for (index, (ready, replicas)) in (0..).zip(counts) {
-            let now = Timestamp::from_second(1_795_348_000 + index * step).unwrap();
-            loss.observe(Replicas::new(*ready), Replicas::new(*replicas), LOOK_BACK, now);
+            loss.see(Some(*ready), *replicas, at(index * step));
         }
         loss
     }
@@ -107,8 +198,8 @@ mod tests {
     #[test]
     fn r2_unready_replicas_count_until_one_lookback_after_their_recovery() {
         let counts = [10, 0, 0, 0, 9, 9, 9, 10, 10, 10].map(|ready| (ready, 10));
-        let counted = (1..=counts.len()).map(|length| after(60, &counts[..length]).within(LOOK_BACK).get());
-        assert_eq!(counted.collect::<Vec<_>>(), [0, 10, 10, 10, 10, 10, 1, 1, 1, 0]);
+        let fewest = (1..=counts.len()).map(|length| after(60, &counts[..length]).fewest().unwrap_or(10));
+        assert_eq!(fewest.collect::<Vec<_>>(), [10, 0, 0, 0, 0, 0, 9, 9, 9, 10]);
     }
 
     #[test]
@@ -120,16 +211,70 @@ mod tests {
             [(10, 10), (4, 4)],
         ] {
             let loss = after(60, &counts);
-            assert_eq!((loss.within(LOOK_BACK).get(), loss.encode()), (0, None), "{counts:?}");
+            assert_eq!((loss.fewest(), loss.encode()), (None, None), "{counts:?}");
         }
     }
 
     #[test]
-    fn r2_many_small_recoveries_are_merged_to_the_larger_count() {
+    fn r2_removing_unready_pods_ends_the_loss_at_once() {
+        assert_eq!(after(15, &[(12, 12), (8, 12), (7, 7)]).encode(), None);
+    }
+
+    #[test]
+    fn r2_pods_that_become_ready_after_an_outage_do_not_hide_it() {
+        assert_eq!(after(15, &[(6, 6), (0, 11), (11, 11)]).fewest(), Some(0));
+    }
+
+    #[test]
+    fn r2_many_small_recoveries_are_merged_to_the_lower_count() {
         let counts: Vec<_> = [20].into_iter().chain(0..=20).map(|ready| (ready, 20)).collect();
         let loss = after(1, &counts);
         assert_eq!(loss.recoveries.len(), CAPACITY);
-        assert_eq!(loss.within(SignedDuration::from_secs(1)).get(), 13);
+        assert_eq!(loss.fewest_ready(SignedDuration::from_secs(1)), Some(Replicas::new(7)));
+    }
+
+    #[test]
+    fn r2_loss_lasts_after_two_minutes_without_a_break_and_outside_a_rolling_update() {
+        let lasting = |ready: &[u32], is_in_rollout| {
+            let mut loss = ReadinessLoss::default();
+            for (minute, ready) in (0..).zip(ready) {
+                let (ready, replicas) = (Some(Replicas::new(*ready)), Replicas::new(10));
+                loss.observe(ready, replicas, is_in_rollout, Some(LOOK_BACK), at(minute * 60));
+            }
+            loss.lasting().map(Replicas::get)
+        };
+        assert_eq!(lasting(&[10, 2, 2], false), None);
+        assert_eq!(lasting(&[10, 2, 9, 7], false), Some(3));
+        assert_eq!(lasting(&[10, 2, 10, 2, 2], false), None);
+        assert_eq!(lasting(&[10, 7, 7, 7], true), None);
+        assert_eq!(lasting(&[10, 2, 2, 2], true), Some(8));
+    }
+
+    #[test]
+    fn r2_missing_ready_count_is_zero_only_if_the_target_has_reported_one() {
+        let mut reported = after(15, &[(10, 10)]);
+        reported.see(None, 10, at(15));
+        assert_eq!(reported.fewest(), Some(0));
+
+        let mut history = History::default();
+        (history.acting, history.last_replicas) = (true, Some(Replicas::new(10)));
+        for (stored, fewest) in [(reported.encode(), Some(0)), (None, None)] {
+            let mut resumed = ReadinessLoss::resume(stored.as_deref(), None, &mut history, at(30));
+            resumed.see(None, 10, at(30));
+            assert_eq!(resumed.fewest(), fewest);
+        }
+    }
+
+    #[test]
+    fn r16_readiness_loss_of_version_0_7_0_still_protects() {
+        let stored = "10 2 8@1795348000000";
+        let mut history = History::default();
+        let mut loss = ReadinessLoss::resume(Some(stored), None, &mut history, at(30));
+        assert_eq!(loss.encode().as_deref(), Some(stored));
+        loss.see(Some(8), 10, at(30));
+        assert_eq!((loss.fewest(), history.had_outage), (Some(2), true));
+        loss.see(Some(8), 10, at(120));
+        assert_eq!(loss.fewest(), Some(8));
     }
 
     proptest! {
@@ -137,11 +282,11 @@ mod tests {
         fn r16_stored_readiness_loss_decodes_to_the_same_state(
             counts in prop::collection::vec((0..20_u32, 15..20_u32), 1..30),
         ) {
-            let loss = after(15, &counts);
+            let loss = ReadinessLoss { unready_since: None, ..after(15, &counts) };
             if let Some(text) = loss.encode() {
                 prop_assert_eq!(ReadinessLoss::decode(&text, loss.observed), Some(loss));
             } else {
-                prop_assert_eq!(loss.within(SignedDuration::MAX), Replicas::ZERO);
+                prop_assert_eq!(loss.fewest_ready(SignedDuration::MAX), None);
             }
         }
 
@@ -152,7 +297,7 @@ mod tests {
             let start = Timestamp::UNIX_EPOCH;
             let mut loss = ReadinessLoss::decode(&text, start).unwrap_or_default();
             for now in [start, start + LOOK_BACK + LOOKBACK_DELTA] {
-                loss.observe(Replicas::new(5), Replicas::new(5), LOOK_BACK, now);
+                loss.see(Some(5), 5, now);
             }
             prop_assert_eq!(loss.encode(), None);
         }

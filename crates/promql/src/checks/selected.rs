@@ -147,6 +147,11 @@ impl<'a, Scope> Selected<'a, Scope> {
         self.current.series == 0 && self.leaf.range.is_some_and(is_long) && self.series_in_range() > Some(0)
     }
 
+    /// Returns whether any series still gets samples.
+    pub(super) fn has_current_series(&self) -> bool {
+        self.current.series > 0 || self.is_sparse()
+    }
+
     /// Returns the age of the newest sample.
     pub(super) const fn age(&self) -> Option<SignedDuration> {
         self.current.newest

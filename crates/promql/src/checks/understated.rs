@@ -42,16 +42,14 @@ pub(super) async fn find<S: Store>(
     Ok(causes)
 }
 
-/// Reports the replicas that were unready within the lookback of a selector whose series the target's pods supply.
+/// Reports the replicas that were unready within the lookback of a selector, unless its series are known to be foreign.
 pub(super) async fn unready_replicas<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
-    if !context.can_estimate || context.pod_names.is_none() {
-        return Ok(None);
-    }
     let mut count = Replicas::ZERO;
+    let mut supplied = None;
     for selected in selectors {
         let Selected {
             leaf, scope, current, ..
@@ -63,10 +61,38 @@ pub(super) async fn unready_replicas<S: Store>(
             // A pod that stops pushing keeps the value that it had while it was unready.
             (leaf.look_back.min(GAUGE_RECOVERY) + lateness).max(current.oldest.unwrap_or_default())
         };
-        let unready = context.readiness_loss.within(period + leaf.short_offset());
-        if unready > count && !(current.pods.is_empty() && store.past_pods(scope).await?.is_empty()) {
+        let unready = unready_within(period + leaf.short_offset(), context);
+        if unready > count && (!current.pods.is_empty() || store.may_be_own(scope).await?) {
             count = unready;
+            supplied = Some(scope);
         }
     }
-    Ok((count > Replicas::ZERO).then_some(Cause::UnreadyReplicas { count }))
+    let Some(scope) = supplied else { return Ok(None) };
+    // While nodes are drained, some replica is always unready, but each only briefly.
+    if let Some(unready) = context.readiness_loss.lasting()
+        && store.new_suppliers(scope).await? < unready.get().into()
+    {
+        return Ok(Some(Cause::StuckReplicas { count }));
+    }
+    Ok(Some(Cause::UnreadyReplicas { count }))
+}
+
+/// Reports the replicas that were unready within the lookback of a query that cannot be probed.
+pub(super) fn unready_replicas_without_probe(look_back: SignedDuration, context: &ProbeContext) -> Option<Cause> {
+    let count = unready_within(look_back, context);
+    match context.readiness_loss.lasting() {
+        _ if count == Replicas::ZERO => None,
+        Some(_) => Some(Cause::StuckReplicas { count }),
+        None => Some(Cause::UnreadyReplicas { count }),
+    }
+}
+
+/// Returns the replica count less the fewest Ready replicas of the last `period`, or 0 if no lock applies.
+fn unready_within(period: SignedDuration, context: &ProbeContext) -> Replicas {
+    match context.readiness_loss.fewest_ready(period) {
+        Some(fewest) if context.can_estimate => {
+            Replicas::new(context.workload.replicas.get().saturating_sub(fewest.get()))
+        }
+        Some(_) | None => Replicas::ZERO,
+    }
 }

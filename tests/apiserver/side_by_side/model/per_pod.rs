@@ -55,7 +55,7 @@ impl Model<'_> {
     fn multiply(&self, ratio: Fraction, count: i64, spec: i64, is_filled: bool) -> i64 {
         let grows = ratio.cmp_one() == Ordering::Greater;
         let wanted = if !grows && self.has(Difference::PodsShrinkFromSpec) {
-            return self.times(ratio, count.max(spec)).min(spec);
+            return self.times(ratio, count).min(spec);
         } else if grows && self.has(Difference::SurgeIsNoCapacity) {
             self.times(ratio, count.min(spec))
         } else {

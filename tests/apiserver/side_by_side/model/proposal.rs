@@ -83,7 +83,7 @@ impl Model<'_> {
         if load > ONE {
             self.times(ratio, ready.min(spec)).max(spec)
         } else {
-            self.times(ratio, spec).min(spec)
+            self.times(ratio, if ready > 0 { ready.min(spec) } else { spec })
         }
     }
 

@@ -89,7 +89,7 @@ const SUCCEEDED: PodState = PodState::Succeeded;
 #[case::missing_below_the_target(4, &[RUNNING; 4], &[200, 200], 3, None, 3)]
 #[case::missing_above_the_target(4, &[RUNNING; 4], &[3000, 3000], 6, None, 6)]
 #[case::at_the_target_nothing_is_filled_in(4, &[RUNNING; 4], &[1000, 1000], 4, None, 4)]
-#[case::pending_below_the_target(4, &[RUNNING, RUNNING, PENDING, PENDING], &[500; 4], 1, Some(Difference::PodsShrinkFromSpec), 2)]
+#[case::pending_below_the_target(4, &[RUNNING, RUNNING, PENDING, PENDING], &[500; 4], 1, None, 1)]
 #[case::a_surge_below_the_target(4, &[RUNNING; 6], &[800; 6], 5, Some(Difference::PodsShrinkFromSpec), 4)]
 #[case::one_listed_above_the_target(4, &[RUNNING], &[2000], 2, Some(Difference::PodsGrowFromSpec), 4)]
 #[case::sample_of_a_foreign_pod(2, &[RUNNING; 2], &[1000, 1000, 7000], 6, Some(Difference::ForeignSamples), 2)]

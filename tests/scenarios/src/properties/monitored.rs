@@ -9,7 +9,7 @@ use jiff::SignedDuration;
 
 use crate::operator::Operator;
 use crate::runner::Form;
-use crate::scenario::{Answers, Event, Readiness, Scenario, TimelineEvent};
+use crate::scenario::{Answers, Event, Readiness, RolloutSeen, Scenario, TimelineEvent};
 use crate::series::{Labels, NAME, Point, Series};
 use crate::world::World;
 
@@ -59,6 +59,8 @@ pub(super) struct Setup {
     pub replaced_every: Option<SignedDuration>,
     /// Whether a pod failed before the first evaluation, was replaced, and still has `up` 0.
     pub has_failed_pod: bool,
+    /// The time until a new pod is Ready. Until then it is not scraped, and the other pods serve its share.
+    pub startup: SignedDuration,
 }
 
 impl Default for Setup {
@@ -75,6 +77,7 @@ impl Default for Setup {
             has_rare_series: false,
             replaced_every: None,
             has_failed_pod: false,
+            startup: SignedDuration::ZERO,
         }
     }
 }
@@ -104,6 +107,7 @@ struct Pod {
     /// The second of the scrape interval in which the pod is scraped.
     phase: i64,
     counter: f64,
+    ready_at: SignedDuration,
 }
 
 /// A world with an operator, a workload and its series.
@@ -117,6 +121,8 @@ pub(super) struct Monitored {
     losses: Vec<(Loss, Range<SignedDuration>)>,
     pods: Vec<Pod>,
     serial: u32,
+    /// The highest serial number of the pods that the last deploy replaces.
+    outdated: u32,
     /// For each phase, the series of its last scrape.
     scraped: BTreeMap<i64, Vec<Labels>>,
     in_transit: VecDeque<(SignedDuration, Labels, Point)>,
@@ -125,7 +131,8 @@ pub(super) struct Monitored {
 impl Monitored {
     /// Creates a world in which the target has had the needed replicas for `past`.
     pub(super) fn new(setup: &Setup, needed: u32, past: SignedDuration, is_checked: bool) -> Self {
-        let world = World::new(&scenario(setup, is_checked));
+        let mut world = World::new(&scenario(setup, is_checked));
+        world.is_deployment = setup.supplier != Supplier::PerPod;
         let mut monitored = Self {
             needed,
             setup: setup.clone(),
@@ -135,6 +142,7 @@ impl Monitored {
             losses: Vec::new(),
             pods: Vec::new(),
             serial: 100,
+            outdated: 0,
             scraped: BTreeMap::new(),
             in_transit: VecDeque::new(),
         };
@@ -162,6 +170,55 @@ impl Monitored {
     pub(super) fn lose(&mut self, loss: Loss, after: SignedDuration, length: SignedDuration) {
         let start = self.now + TICK + after;
         self.losses.push((loss, start..start + length));
+    }
+
+    /// Starts a rolling update, unless one is in progress.
+    pub(super) fn deploy(&mut self) {
+        if self.updated_pods() == self.pods.len() {
+            self.outdated = self.serial;
+        }
+    }
+
+    /// Evicts the oldest pods, as far as a disruption budget of `most_unready` pods allows.
+    pub(super) fn evict(&mut self, most_unready: usize) {
+        let count = most_unready.saturating_sub(self.starting_pods());
+        self.pods.drain(..count.min(self.pods.len() - 1));
+        self.match_replicas();
+    }
+
+    /// Returns the default `maxUnavailable` of a Deployment, but at least one pod.
+    pub(super) fn quarter(&self) -> usize {
+        (self.pods.len() / 4).max(1)
+    }
+
+    pub(super) fn warns(&self) -> bool {
+        self.operator.warns
+    }
+
+    fn starting_pods(&self) -> usize {
+        self.pods.iter().filter(|pod| self.now < pod.ready_at).count()
+    }
+
+    fn updated_pods(&self) -> usize {
+        self.pods.iter().filter(|pod| pod.serial > self.outdated).count()
+    }
+
+    /// Replaces the next outdated pods, and reports the rollout and the Ready pods.
+    fn control_pods(&mut self) {
+        let outdated = self.pods.len() - self.updated_pods();
+        if outdated > 0 {
+            self.evict(self.quarter().min(outdated + self.starting_pods()));
+        }
+        let count = |pods: usize| Replicas::new(u32::try_from(pods).unwrap());
+        let (updated, replicas) = (count(self.updated_pods()), count(self.pods.len()));
+        let rollout = RolloutSeen::Updating {
+            updated,
+            replicas,
+            until: None,
+        };
+        self.happen(TimelineEvent::Rollout((updated < replicas).then_some(rollout)));
+        let ready = count(self.pods.len() - self.starting_pods());
+        self.happen(TimelineEvent::Ready(Readiness::Fixed(ready)));
     }
 
     fn current_losses(&self) -> impl Iterator<Item = Loss> {
@@ -212,6 +269,9 @@ impl Monitored {
             self.pods.remove(0);
         }
         self.match_replicas();
+        if !self.setup.startup.is_zero() {
+            self.control_pods();
+        }
         self.scrape(self.now - SignedDuration::from_secs(4));
         let arrived = self
             .in_transit
@@ -250,6 +310,7 @@ impl Monitored {
                 name,
                 serial,
                 counter: 0.0,
+                ready_at: self.now + self.setup.startup,
             });
         }
     }
@@ -279,10 +340,14 @@ impl Monitored {
     fn samples(&mut self, phase: i64) -> Vec<(Labels, f64)> {
         let loss = self.loss();
         let setup = &self.setup;
-        let busy = setup.busy_pods.unwrap_or(usize::MAX).min(self.pods.len());
+        let busy = setup
+            .busy_pods
+            .unwrap_or(usize::MAX)
+            .min(self.pods.len() - self.starting_pods());
         let share = f64::from(self.needed) * LOAD_PER_REPLICA / f64::from(u32::try_from(busy).unwrap());
         let mut samples = Vec::new();
-        for (index, pod) in (0..).zip(&mut self.pods) {
+        let started = self.pods.iter_mut().filter(|pod| self.now >= pod.ready_at);
+        for (index, pod) in (0..).zip(started) {
             let mut share = share;
             match loss {
                 Some(Loss::CrashLoop(count)) if index < count => pod.counter = 0.0,

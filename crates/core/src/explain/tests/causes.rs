@@ -94,6 +94,8 @@ fn each_data_check_has_its_own_message() {
         },
         Cause::LongRange(advice(300, 15)),
         Cause::UnreadyReplicas { count },
+        Cause::StuckReplicas { count },
+        Cause::StartingPods { count },
         Cause::FadingRates {
             selector: selector(),
             pods: ["web-0", "web-1"].map(str::to_owned).into(),

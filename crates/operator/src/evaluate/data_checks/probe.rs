@@ -148,7 +148,7 @@ async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Res
 /// pattern, or if the pods of another workload could match it.
 fn name_pattern(seen: &Seen) -> Option<PodNames> {
     let name = &seen.reference.name;
-    match seen.target.shape {
+    match seen.shape_of_pods() {
         Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => None,
         Shape::Deployment => Some(PodNames::for_deployment(name)),
         Shape::StatefulSet => Some(PodNames::for_stateful_set(name)),

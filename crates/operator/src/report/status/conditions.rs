@@ -16,7 +16,6 @@ use autoscaler_api::conditions::{
 };
 use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG};
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
-use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::removal::Delay;
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
@@ -441,37 +440,24 @@ fn other_limit(decision: &Decision) -> Finding {
     let applies = |limit: &&Limit| !(is_stabilized && limit.cause.is_bound());
     let mut limits = decision.limits().filter(applies).rev();
     let limit = limits.find_map(|limit| Some((limit_reason(limit)?, explain::limit(limit))));
-    // New pods wait for their first scrape, which is not worth a warning.
-    let has_new_pods = decision
-        .history
-        .changes
-        .have_replicas_come(GROWTH_SETTLE.duration(), decision.at);
-    let lacks_pods = |step: &MetricStep| {
-        decision
-            .findings(&step.metric)
-            .any(|it| it.cause.missing_pods().is_some())
+    let if_faulty = |reason| {
+        if decision.has_data_fault() {
+            reason
+        } else {
+            reason::AWAITING_SAMPLES
+        }
     };
-    let only_lacks_pods = decision
-        .metrics()
-        .filter(|step| step.blocks_since().is_some())
-        .all(lacks_pods);
     // `maxReplicas` comes before a metric that blocks scaling down, because a shortage of replicas is more urgent.
     match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
             return (Status::True, reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
         }
-        (_, Some(blocking)) if has_new_pods && only_lacks_pods => {
-            return (Status::True, reason::AWAITING_SAMPLES, blocking);
-        }
-        (_, Some(blocking)) => return (Status::True, reason::SCALE_DOWN_BLOCKED_BY_METRIC, blocking),
+        (_, Some(blocking)) => return (Status::True, if_faulty(reason::SCALE_DOWN_BLOCKED_BY_METRIC), blocking),
         (Some((reason, limit)), None) => return (Status::True, reason, limit),
         (None, None) => {}
     }
     if let Some(estimated) = explain::estimated(decision) {
-        if has_new_pods {
-            return (Status::True, reason::AWAITING_SAMPLES, estimated);
-        }
-        return (Status::True, reason::SCALE_DOWN_LIMITED_BY_METRIC, estimated);
+        return (Status::True, if_faulty(reason::SCALE_DOWN_LIMITED_BY_METRIC), estimated);
     }
     if let Some(finding) = corrected(decision) {
         return finding;

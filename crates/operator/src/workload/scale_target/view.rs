@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::rollout::rolls;
 use super::writers::{OWNERSHIP_REMEDY, Owner, applied_by, last_set_by, writes_workload};
 
-/// The default `progressDeadlineSeconds` of a Deployment. It is also used for StatefulSets, which have no such field.
+/// The default `progressDeadlineSeconds` of a Deployment. It is also used for kinds without that field.
 const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
 
 /// The upper limit for `progressDeadlineSeconds`. The value 2147483647 means no deadline, but a stuck rollout must not
@@ -41,6 +41,8 @@ pub(crate) struct TargetView {
     pub template: Option<String>,
     /// The rollout in progress, if any.
     pub rollout: Option<Rollout>,
+    /// The time that new pods may take to become Ready.
+    pub progress_deadline: SignedDuration,
     /// Whether a Deployment has pods of an older template, even if its rollout is paused or stuck.
     pub has_old_replica_set: bool,
     /// The first ordinal of a StatefulSet, and 0 for other kinds.
@@ -131,6 +133,7 @@ impl TargetView {
             ready: ready(&object.data, shape),
             template: template(object, shape),
             rollout: rollout(object, shape),
+            progress_deadline: progress_deadline(&object.data),
             has_old_replica_set: shape == Shape::Deployment && has_outdated_pods(&object.data),
             first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
             owner: Owner::from_metadata(metadata),
@@ -208,16 +211,17 @@ fn rollout(object: &DynamicObject, shape: Shape) -> Option<Rollout> {
     };
     match shape {
         Shape::Deployment | Shape::StatefulSet if lags() => Some(Rollout::GenerationLags),
-        Shape::Deployment if replaces_pods(data) => updating(data, progress_deadline(data)),
+        Shape::Deployment if replaces_pods(data) => updating(data, stuck_from(data)),
         Shape::StatefulSet if rolls(data) => updating(data, None),
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet | Shape::Custom => None,
     }
 }
 
 /// Returns whether a Deployment is replacing outdated pods. Pods that do not exist, for example because a quota blocks
-/// them, are not outdated.
+/// them, are not outdated. A paused Deployment replaces none.
 fn replaces_pods(data: &Value) -> bool {
-    has_outdated_pods(data) && text(data, "/spec/strategy/type") != Some("Recreate") && !is_stuck(data)
+    let is_rolling = text(data, "/spec/strategy/type") != Some("Recreate") && data["spec"]["paused"] != true;
+    has_outdated_pods(data) && is_rolling && !is_stuck(data)
 }
 
 fn has_outdated_pods(data: &Value) -> bool {
@@ -241,11 +245,16 @@ fn is_stuck(data: &Value) -> bool {
 }
 
 /// Returns the time at which a rollout counts as stuck, measured from the last update of the `Progressing` condition.
-fn progress_deadline(data: &Value) -> Option<Timestamp> {
+fn stuck_from(data: &Value) -> Option<Timestamp> {
     let last: Timestamp = text(progressing(data)?, "/lastUpdateTime")?.parse().ok()?;
+    last.checked_add(progress_deadline(data)).ok()
+}
+
+fn progress_deadline(data: &Value) -> SignedDuration {
     let seconds = data.pointer("/spec/progressDeadlineSeconds").and_then(Value::as_i64);
-    let deadline = seconds.map_or(PROGRESS_DEADLINE, SignedDuration::from_secs);
-    last.checked_add(deadline.min(LONGEST_DEADLINE)).ok()
+    seconds
+        .map_or(PROGRESS_DEADLINE, SignedDuration::from_secs)
+        .min(LONGEST_DEADLINE)
 }
 
 fn progressing(data: &Value) -> Option<&Value> {

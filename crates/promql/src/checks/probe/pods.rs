@@ -1,5 +1,6 @@
 //! Identifies the series of the target's own pods by the pods' names.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use regex_lite::Regex;
@@ -8,6 +9,9 @@ use crate::checks::ProbeContext;
 use crate::pod_names::PodNames;
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Pick, PodLabels};
+
+/// The labels that name a pod in the Prometheus Operator, in OTLP, and in older scrape configurations.
+const POD_LABELS: [&str; 3] = ["pod", "k8s_pod_name", "kubernetes_pod_name"];
 
 /// A filter for the series of the target's pods, by a pod label and a namespace label.
 #[derive(Debug)]
@@ -47,6 +51,15 @@ impl<'a> OwnPods<'a> {
             format!("{}=~{namespace}", label(&self.labels.namespace)),
             self.names.matcher(&self.labels.pod, "=~"),
         ]
+    }
+
+    /// Returns alternative sets of matchers for the series that name a pod of the target in any usual label, or no pod.
+    pub(crate) fn matchers_unless_foreign(&self) -> Vec<Vec<String>> {
+        let mut labels = BTreeSet::from(POD_LABELS);
+        labels.insert(&self.labels.pod);
+        let unnamed = labels.iter().map(|name| format!(r#"{}="""#, label(name))).collect();
+        let own = labels.iter().map(|name| vec![self.names.matcher(name, "=~")]);
+        own.chain([unnamed]).collect()
     }
 
     /// Returns whether [`Self::matchers`] selects a pod.

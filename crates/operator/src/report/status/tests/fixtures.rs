@@ -34,6 +34,7 @@ pub(super) fn target() -> TargetView {
         selector: None,
         ready: Some(Replicas::new(3)),
         rollout: None,
+        progress_deadline: jiff::SignedDuration::from_mins(10),
         has_old_replica_set: false,
         first_ordinal: 0,
         owner: None,

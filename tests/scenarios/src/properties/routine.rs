@@ -1,0 +1,100 @@
+//! Deploys and evictions at any frequency, while the Ready pods serve the whole load: they cause no Warning, and hardly
+//! delay a scale-down (R2, R14).
+
+use jiff::SignedDuration;
+use proptest::option;
+use proptest::prelude::*;
+use proptest::sample::select;
+
+use super::monitored::{INTERVAL, Monitored, Setup};
+use super::{WINDOW, minutes, seconds};
+
+/// The deploys and evictions of a day. Periods are in evaluations.
+#[derive(Debug, Clone, Copy)]
+struct Routine {
+    deploy_every: Option<i32>,
+    evict_every: Option<i32>,
+    /// Whether the disruption budget allows a quarter of the pods to be away, or only one.
+    evicts_a_quarter: bool,
+    /// The evaluation at which the load falls.
+    falls_at: i32,
+}
+
+fn routine() -> impl Strategy<Value = Routine> {
+    let evictions = prop_oneof![1..=4, 5..=40];
+    (option::of(8..=60), option::of(evictions), any::<bool>(), 0..60).prop_map(
+        |(deploy_every, evict_every, evicts_a_quarter, falls_at)| Routine {
+            deploy_every,
+            evict_every,
+            evicts_a_quarter,
+            falls_at,
+        },
+    )
+}
+
+fn setup() -> impl Strategy<Value = Setup> {
+    // The scrape interval and the range of the rate, in seconds.
+    let timings = select(vec![
+        (15, None),
+        (15, Some(60)),
+        (15, Some(120)),
+        (15, Some(300)),
+        (30, Some(120)),
+    ]);
+    (timings, select(vec![minutes(1), WINDOW]), select(vec![10, 20])).prop_map(|((scrape, range), window, startup)| {
+        Setup {
+            scrape: seconds(scrape),
+            range: range.map(seconds),
+            is_staggered: true,
+            window,
+            startup: seconds(startup),
+            ..Setup::default()
+        }
+    })
+}
+
+/// Returns the time from the fall until the scale-down is due: the range, the window with its tenth, one lookback, and
+/// the scrapes and evaluations that show them.
+fn due(setup: &Setup) -> SignedDuration {
+    let look_back = setup.range.unwrap_or_default().max(minutes(2));
+    setup.range.unwrap_or_default() + setup.window * 11 / 10 + look_back + setup.scrape * 2 + INTERVAL * 2
+}
+
+/// Runs a day on which the load falls to that of `needed` replicas. Returns the count when the scale-down is due, and
+/// whether any evaluation has warned.
+fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> (u32, bool) {
+    let mut world = Monitored::new(setup, before, minutes(20), true);
+    world.run(minutes(6)).for_each(drop);
+    let end = routine.falls_at + i32::try_from(due(setup).as_secs() / INTERVAL.as_secs()).unwrap();
+    let (mut lowest, mut has_warned) = (before, false);
+    for evaluation in 0..=end {
+        let is_due = |every: Option<i32>| every.is_some_and(|every| evaluation % every == 0);
+        if evaluation == routine.falls_at {
+            world.needed = needed;
+        }
+        if is_due(routine.deploy_every) {
+            world.deploy();
+        }
+        if is_due(routine.evict_every) {
+            world.evict(if routine.evicts_a_quarter { world.quarter() } else { 1 });
+        }
+        lowest = world.run(INTERVAL).fold(lowest, Ord::min);
+        has_warned |= world.warns();
+    }
+    (lowest, has_warned)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn r2_r14_deploys_and_evictions_cause_no_warning_and_delay_a_scale_down_by_at_most_one_lookback(
+        setup in setup(),
+        routine in routine(),
+        (before, needed) in select(vec![(12, 2), (12, 4), (12, 7), (12, 10), (8, 3), (8, 7), (5, 3), (20, 5)]),
+    ) {
+        let (lowest, has_warned) = run(&setup, routine, before, needed);
+        prop_assert!(!has_warned);
+        prop_assert!(lowest <= needed + 1, "{lowest} replicas");
+    }
+}
