@@ -272,12 +272,8 @@ impl Decision {
     /// Returns whether another limit delays a scale-down, or missing data could hide that one is wanted.
     pub fn may_want_fewer(&self) -> bool {
         let delays = |limit: &Limit| limit.wanted < self.current && !limit.cause.is_bound();
-        let is_estimated = !self.history.estimated_since.is_empty()
-            || self
-                .trail
-                .findings
-                .iter()
-                .any(|it| it.cause.unready_replicas().is_some());
+        let is_estimated =
+            !self.history.estimated_since.is_empty() || self.trail.findings.iter().any(|it| it.cause.is_lock());
         self.limits().any(delays) || is_estimated || matches!(self.trail.asked, Asked::Unread { .. })
     }
 

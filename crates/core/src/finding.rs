@@ -243,10 +243,15 @@ pub enum Cause {
         /// The current replica count, less the fewest replicas that were Ready.
         count: Replicas,
     },
-    /// The target's pods are being replaced one after another, and the newest wait for their first scrape (R2).
-    StartingPods {
-        /// The number of pods.
+    /// Pods may lack data, but only because pods keep being replaced, or have just been removed (R2).
+    ChangingPods {
+        /// The most pods that may lack data.
         count: Replicas,
+    },
+    /// The series of some of the target's pods have just begun, so a rate lacks their first requests (R2).
+    NewPods {
+        /// The most that the result may lack, in percent.
+        percent: u32,
     },
 }
 
@@ -311,24 +316,24 @@ impl Cause {
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
             | Self::ResumedPods { count }
-            | Self::StartingPods { count } => Some(*count),
+            | Self::ChangingPods { count } => Some(*count),
             Self::BackendDown { pods, .. } => *pods,
             _ => None,
         }
     }
 
-    /// Returns the number of replicas that were not Ready, if that is the cause.
-    pub(crate) const fn unready_replicas(&self) -> Option<Replicas> {
-        match self {
-            Self::UnreadyReplicas { count } | Self::StuckReplicas { count } => Some(*count),
-            _ => None,
-        }
+    /// Returns whether the cause concerns unready or new pods, which limit a scale-down but not a scale to zero.
+    pub(crate) const fn is_lock(&self) -> bool {
+        matches!(
+            self,
+            Self::UnreadyReplicas { .. } | Self::StuckReplicas { .. } | Self::NewPods { .. }
+        )
     }
 
     /// Returns for how long this cause is normal, as after a deploy or an eviction.
     pub(crate) fn normal_for(&self) -> SignedDuration {
         match self {
-            Self::UnreadyReplicas { .. } | Self::StartingPods { .. } => SignedDuration::MAX,
+            Self::UnreadyReplicas { .. } | Self::ChangingPods { .. } | Self::NewPods { .. } => SignedDuration::MAX,
             Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
                 range.saturating_add(LONGEST_WAIT)
             }
@@ -351,7 +356,7 @@ impl Cause {
             Self::BackendDown { pods: None, .. } => PartialCause::TargetsDown { down: 1 },
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
-            | Self::StartingPods { count }
+            | Self::ChangingPods { count }
             | Self::UnreadyPods { count, .. }
             | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {
                 covered: replicas.get().saturating_sub(count.get()).into(),
@@ -385,6 +390,7 @@ impl Cause {
             | Self::LaterLimit(_)
             | Self::UnreadyReplicas { .. }
             | Self::StuckReplicas { .. }
+            | Self::NewPods { .. }
             | Self::FadingRates { .. }
             | Self::ResumedPods { .. }
             | Self::Queue(_)

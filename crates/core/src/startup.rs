@@ -17,6 +17,9 @@ pub struct Startup {
 }
 
 impl Startup {
+    /// The default `progressDeadlineSeconds` of a Deployment. It is also used for kinds without that field.
+    pub const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_mins(10);
+
     /// Creates a value from its fields.
     pub const fn new(started: Replicas, progress_deadline: SignedDuration, removes_unready_first: bool) -> Self {
         Self {

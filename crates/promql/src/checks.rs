@@ -11,12 +11,12 @@
 //! delays the change. `dataChecks: Disabled` sends none.
 //!
 //! To *hold* is to block a scale-down; a scale-up stays possible. Most probes of the last six hours (6 h) are two
-//! requests, and the expensive one is reused for five minutes. The names are those of [`Store`], except for the last
-//! three.
+//! requests, and the expensive one is reused for five minutes. The names are those of [`Store`], or of files.
 //!
 //! | probe | sent | asks | effect |
 //! |---|---|---|---|
-//! | `current` | before a change; for an empty (6 h) or NaN result | the series' count, ages and pods; which scrape targets are down, and if any, whether they had series (6 h) | stale samples block scaling; a down target holds |
+//! | `jobs.rs` | before `current`, once in five minutes | which jobs had series (6 h), and how many scrape targets they have | the other probes read `up` only for these jobs |
+//! | `current` | before a change; for an empty or NaN result | the series' count, ages and pods; which scrape targets are down, and if any, whether they had series (6 h) | stale samples block scaling; a down target holds |
 //! | `range` | before a change; again, shifted, if samples are late | the sample counts in the range, now and earlier | a range that is not full holds; gives the scrape interval |
 //! | `past_pods` | if no series names a pod of the target, or pushed ones are lacking | which pods had series (6 h) | pods that fell silent count as fully loaded |
 //! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |
@@ -24,7 +24,7 @@
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
 //! | `may_be_own` | if replicas turned unready, and no series names a pod of the target | whether all series name other pods (6 h) | if so, there is no lock |
-//! | `new_suppliers` | if pods have been unready or unscraped for two minutes | how many pods are new | if as many are, there is no Warning |
+//! | `new_suppliers` | if a rate's series have begun; if pods have been unready or unscraped for two minutes | how many pods are new | they can keep one replica; if they replace the others, there is no Warning |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
@@ -44,6 +44,7 @@ mod context;
 mod correction;
 pub mod facts;
 mod inspect;
+mod jobs;
 mod loss;
 mod never_seen;
 mod probe;

@@ -36,6 +36,7 @@ mod total;
 
 pub use corrected::{Adjustment, Correction};
 pub use fixes::Fix;
+pub(crate) use joins::AND_SAME_SERIES;
 pub use leaf::Leaf;
 use literals::MaskedQuery;
 pub(crate) use load::{Aggregation, Measure};

@@ -44,7 +44,7 @@ pub struct Prometheus {
     requests: Arc<Requests>,
     responses: Arc<SingleFlight<Fetched>>,
     picked_responses: Arc<SingleFlight<Fetched>>,
-    /// The responses to the probes that read [`HISTORY`](crate::checks::HISTORY).
+    /// The responses to the expensive probes: those that read [`HISTORY`](crate::checks::HISTORY), or large jobs.
     past_responses: Arc<SingleFlight<Fetched>>,
     /// The queue in which this client's requests wait for a slot.
     queue: Arc<Queue>,
@@ -209,6 +209,24 @@ impl Prometheus {
         deadline: Instant,
     ) -> Result<Arc<Answer>, Failure> {
         self.fetch_sized(kind, text, Size::Small, deadline).await
+    }
+
+    /// Sends a probe that many autoscalers need, unless one of them has done so within `max_age`.
+    pub(crate) async fn fetch_recent(
+        &self,
+        text: &Arc<str>,
+        max_age: Duration,
+        deadline: Instant,
+    ) -> Result<Arc<Answer>, Failure> {
+        let kind = RequestKind::Probe;
+        let sharing = Sharing {
+            answered: Some(max_age),
+            under_way: max_age,
+            not_before: None,
+        };
+        let request = self.request(kind, text, Size::Large);
+        let pending = self.past_responses.ask(text, sharing, is_complete, request);
+        Ok(Arc::clone(&self.wait(kind, pending, deadline).await?.whole))
     }
 
     async fn fetch_sized(

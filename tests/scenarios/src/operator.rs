@@ -23,9 +23,6 @@ use crate::scenario::{Answers, Metric, Mode, Next};
 use crate::time;
 use crate::world::{Status, World};
 
-/// The default `progressDeadlineSeconds` of a Deployment.
-const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_mins(10);
-
 /// One operator process, from its start until it exits.
 pub(crate) struct Operator {
     form: Form,
@@ -289,7 +286,7 @@ impl Operator {
         inputs.schedules = Some(&schedules);
         inputs.cap_reading = cap;
         let started = self.readiness_loss.started();
-        inputs.startup = started.map(|started| Startup::new(started, PROGRESS_DEADLINE, world.is_deployment));
+        inputs.startup = started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment));
         let decision = inputs.decide(&mut details, |metric, reading| {
             let forecaster = self.forecasters.get_mut(&metric.name)?;
             forecaster.forecast(metric, reading, at).ok()

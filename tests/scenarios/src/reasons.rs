@@ -38,7 +38,8 @@ pub const WORDS: [(&[&str], &str); 38] = [
         &[
             "unscraped-pods",
             "silent-pods",
-            "starting-pods",
+            "changing-pods",
+            "new-pods",
             "unready-replicas",
             "stuck-replicas",
             "fading-rates",
@@ -48,7 +49,7 @@ pub const WORDS: [(&[&str], &str); 38] = [
     ),
     (
         &["estimate", "lock"],
-        "pods without data count as fully loaded, or unready ones block the scale-down (R2)",
+        "pods without data count as fully loaded, or unready or new ones limit the scale-down (R2)",
     ),
     (&["backend-down"], "an exporter reports that its backend is down (R2)"),
     (&["late-samples"], "the result at the newest sample counts (R2)"),
@@ -262,7 +263,8 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::SilentPods { .. } => Some("silent-pods"),
         Cause::UnreadyReplicas { .. } => Some("unready-replicas"),
         Cause::StuckReplicas { .. } => Some("stuck-replicas"),
-        Cause::StartingPods { .. } => Some("starting-pods"),
+        Cause::ChangingPods { .. } => Some("changing-pods"),
+        Cause::NewPods { .. } => Some("new-pods"),
         Cause::ResumedPods { .. } => Some("resumed-pods"),
         Cause::FadingRates { .. } => Some("fading-rates"),
         Cause::BackendDown { .. } => Some("backend-down"),

@@ -93,10 +93,13 @@ impl Pipeline<'_> {
         for floor in floors {
             let finding = &mut self.trail.findings[floor.finding];
             let Some(metric) = &finding.metric else { continue };
-            let known = stored.estimated_since.get(metric).copied();
-            let since = known.unwrap_or(self.now).min(self.now);
+            // While pods come and go, no single one is known to have lacked data until now.
+            if !matches!(finding.cause, Cause::ChangingPods { .. }) {
+                let known = stored.estimated_since.get(metric).copied();
+                finding.since = Some(known.unwrap_or(self.now).min(self.now));
+            }
+            let since = finding.since.unwrap_or(self.now);
             self.history.estimated_since.insert(metric.clone(), since);
-            finding.since = Some(since);
         }
     }
 

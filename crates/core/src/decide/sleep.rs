@@ -181,7 +181,7 @@ impl Pipeline<'_> {
         }
         self.trail.limits.clear();
         // Unready replicas do not hide work, because a metric shows it even without pods.
-        self.trail.findings.retain(|it| it.cause.unready_replicas().is_none());
+        self.trail.findings.retain(|it| !it.cause.is_lock());
         self.history.sleep.last_replica = Some(LastReplica::Goes);
         Replicas::ZERO
     }

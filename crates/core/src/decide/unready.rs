@@ -1,7 +1,8 @@
 //! The lock for unready replicas (R2): if replicas turned unready within a query's lookback, the target scales down only
-//! if the fewest that were Ready would be too many as well.
+//! if the fewest that were Ready would be too many as well. Those pods had room, so they turned no request away.
 //!
-//! Those pods had room, so they turned no request away, and the query shows the whole load.
+//! After a deploy, the rates of the new pods also read a little low, which can keep one replica. Neither limit enters
+//! the stabilization window, except in an outage.
 
 use super::Pipeline;
 use super::read::Merged;
@@ -10,67 +11,80 @@ use crate::ratio::Ratio;
 use crate::{Cause, Finding, Replicas};
 
 impl Pipeline<'_> {
-    /// Returns the fewest replicas that unready ones allow. Keeps only the findings about them that limit the count,
-    /// and records whether they belong to an outage.
+    /// Returns the fewest replicas that unready and new pods allow, and records whether there is an outage. Of the
+    /// findings about these pods, it keeps only the one that limits the count.
     pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged) -> Replicas {
         let proposal = merged.proposal.unwrap_or(self.current);
+        let findings: Vec<_> = self.trail.findings.extract_if(.., |it| it.cause.is_lock()).collect();
+        let floors = findings.into_iter().map(|it| (self.floor_of(&it, proposal), it));
+        let highest = floors.max_by_key(|(floor, it)| (*floor, is_stuck(it)));
+
         let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
-        let wanted = proposal.max(min);
-        let mut highest = Replicas::ZERO;
-        let mut is_outage = self.history.had_outage;
-        for mut finding in std::mem::take(&mut self.trail.findings) {
-            if let Some(unready) = finding.cause.unready_replicas() {
-                let fewest_ready = Replicas::new(self.current.get().saturating_sub(unready.get()));
-                let floor = if self.are_too_many(fewest_ready, &finding, proposal) {
-                    self.with_kept_unready_replicas(proposal)
-                } else {
-                    self.current
-                };
-                if floor <= wanted {
-                    continue;
-                }
-                highest = highest.max(floor);
-                is_outage |= matches!(finding.cause, Cause::StuckReplicas { .. });
-                finding.limit = Some(Rescale {
-                    from: proposal,
-                    to: floor,
-                });
+        let Some((floor, mut finding)) = highest.filter(|(floor, _)| *floor > proposal.max(min)) else {
+            // While a metric is unusable, it is unknown whether the lock would apply.
+            if merged.may_scale_down {
+                self.history.had_outage = false;
             }
-            self.trail.findings.push(finding);
-        }
-        if merged.may_scale_down {
-            self.history.had_outage = is_outage && highest == self.current;
-        }
-        highest
-    }
-
-    /// Adds the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead.
-    fn with_kept_unready_replicas(&self, needed: Replicas) -> Replicas {
-        let Some(startup) = self.startup.filter(|it| !it.removes_unready_first) else {
-            return needed;
+            return Replicas::ZERO;
         };
-        let ready = self.observation.ready.unwrap_or_default();
-        let unready = startup.started.get().saturating_sub(ready.get());
-        Replicas::new(needed.get().max(1).saturating_add(unready)).min(self.current)
+        self.history.had_outage = floor == self.current && (self.history.had_outage || is_stuck(&finding));
+        finding.limit = Some(Rescale {
+            from: proposal,
+            to: floor,
+        });
+        self.trail.findings.push(finding);
+        floor
     }
 
-    /// Returns whether a target with only `replicas` would scale down as well, on the metric of this finding or on the
-    /// cap.
-    fn are_too_many(&self, replicas: Replicas, finding: &Finding, wanted: Replicas) -> bool {
-        if replicas == Replicas::ZERO {
-            return false;
-        }
-        if self.trail.cap.is_some() && wanted < replicas {
+    fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Replicas {
+        let Some(load) = self.load_in_replicas(finding) else {
+            return Replicas::ZERO;
+        };
+        let floor = match finding.cause {
+            Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count } => {
+                let fewest_ready = Replicas::new(self.current.get().saturating_sub(count.get()));
+                if !self.are_too_many(fewest_ready, load, proposal) {
+                    return self.current;
+                }
+                proposal.get().max(1).saturating_add(self.kept_unready_replicas())
+            }
+            Cause::NewPods { percent } => {
+                let hundredths = load.times_ceil(Replicas::new(percent.saturating_add(100)));
+                hundredths.get().div_ceil(100).min(proposal.get().saturating_add(1))
+            }
+            _ => 0,
+        };
+        Replicas::new(floor).min(self.current)
+    }
+
+    /// Returns the load of the finding's metric, divided by its target value. With `perPod`, it is that of all pods.
+    fn load_in_replicas(&self, finding: &Finding) -> Option<Ratio> {
+        let step = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric))?;
+        let load = step.reading.value().unwrap_or_default().or_zero_if_negative();
+        Some(Ratio::new(load, step.target?.amount()))
+    }
+
+    /// Returns whether a target with only `replicas` would scale down as well, for this load or for the cap.
+    fn are_too_many(&self, replicas: Replicas, load: Ratio, proposal: Replicas) -> bool {
+        if self.trail.cap.is_some() && proposal < replicas {
             return true;
         }
-        let step = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric));
-        let Some((step, target)) = step.and_then(|step| Some((step, step.target?))) else {
-            return false;
-        };
-        // With `perPod`, the value is the sum of the pods.
-        let load = step.reading.value().unwrap_or_default().or_zero_if_negative();
-        let total = Ratio::new(load, target.amount());
         let (down, up) = (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance);
-        total.ceil() < replicas && !total.per(replicas).is_within(down, up)
+        load.ceil() < replicas && !load.per(replicas).is_within(down, up)
     }
+
+    /// Returns the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead.
+    fn kept_unready_replicas(&self) -> u32 {
+        match self.startup {
+            Some(startup) if !startup.removes_unready_first => {
+                let ready = self.observation.ready.unwrap_or_default();
+                startup.started.get().saturating_sub(ready.get())
+            }
+            Some(_) | None => 0,
+        }
+    }
+}
+
+const fn is_stuck(finding: &Finding) -> bool {
+    matches!(finding.cause, Cause::StuckReplicas { .. })
 }

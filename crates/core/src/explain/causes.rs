@@ -15,7 +15,7 @@ pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
     let limit = finding.limit.map(|limit| {
         let floor = limit.to;
-        if finding.cause.unready_replicas().is_some() {
+        if finding.cause.is_lock() {
             return format!("{floor} replicas stay, because ");
         }
         format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
@@ -117,9 +117,13 @@ pub fn cause(cause: &Cause) -> String {
              with kubectl describe pod, or set dataChecks: Disabled if they are unready on purpose",
             pods(*count)
         ),
-        Cause::StartingPods { count } => hold(
-            &format!("pods are being replaced, and {count} of them have not been scraped yet"),
-            "when every new pod has been scraped",
+        Cause::ChangingPods { count } => hold(
+            &format!("pods were just added or removed, so up to {count} may lack data"),
+            "when the new pods are scraped, and the removed ones have had time to stop",
+        ),
+        Cause::NewPods { percent } => hold(
+            &format!("the query lacks the first requests of new pods, and may read {percent} % low"),
+            "two minutes after their first scrape",
         ),
         Cause::ResumedPods { count } => hold(
             &format!(

@@ -37,6 +37,9 @@ pub(super) async fn prove<S: Store>(
     if let Some(cause) = unready.map_err(Cause::ProbeFailed)? {
         return Ok(Some(cause));
     }
+    if !matches!(reading, Reading::Missing { .. }) {
+        return Ok(None);
+    }
     let without_up = selectors.iter().find(|selected| selected.current.lacks_up);
     Ok(without_up.map(|selected| Cause::UnknownSender {
         selector: selected.leaf.name(),

@@ -26,8 +26,8 @@ pub struct Current {
     pub down: BTreeSet<ScrapeTarget>,
     /// Those of `down` that are scraped, but have no series now and report that their backend is down.
     pub without_backend: BTreeSet<ScrapeTarget>,
-    /// Whether past series had a `job` label that no `up` series has, which can happen with `honor_labels`. Their
-    /// scrapes then cannot be checked. Set only for a Missing reading.
+    /// Whether series had a `job` label that no `up` series has, which can happen with `honor_labels`. Their scrapes
+    /// then cannot be checked.
     pub lacks_up: bool,
 }
 
@@ -116,6 +116,6 @@ pub struct Scrapes {
     pub up: Vec<PodSeries>,
     /// The pods that were scrape targets within [`HISTORY`](super::HISTORY), up or down.
     pub known: Vec<PodSeries>,
-    /// The jobs that have any scrape target.
+    /// The selector's jobs that have any scrape target.
     pub jobs: BTreeSet<String>,
 }

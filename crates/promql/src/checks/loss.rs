@@ -8,7 +8,7 @@ use futures::future::try_join_all;
 
 use super::facts::{PodSeries, Range, ScrapeTarget, Scrapes};
 use super::selected::Selected;
-use super::{HISTORY, ProbeContext, Store};
+use super::{HISTORY, ProbeContext, Store, Workload};
 use crate::plan::QueryPlan;
 
 /// Returns the finding that restricts a scale-down most. A finding that blocks the scale-down comes first, then the one
@@ -61,7 +61,12 @@ pub(super) async fn find_selector_loss<S: Store>(
 ) -> Result<Option<Cause>, Failure> {
     let Selected { scope, current, .. } = selected;
     let knows_pods = context.pod_names.is_some();
-    let workload = context.workload;
+    let mut workload = context.workload;
+    let may_be_hidden = workload.stopping > Replicas::ZERO && current.down.is_empty();
+    // Removed pods hide nothing if the pods that lacked data were new, and have been scraped since.
+    if may_be_hidden && store.new_suppliers(scope).await? > 0 {
+        workload.stopping = Replicas::ZERO;
+    }
     let has_every_pod = workload.staying(selected.pods_with_data().len()) >= workload.replicas.get() as usize;
     let may_lack_pods = counts_pods && knows_pods && !(has_every_pod && current.down.is_empty());
     let suppliers = match current.pods.as_slice() {
@@ -96,7 +101,7 @@ pub(super) async fn find_selector_loss<S: Store>(
     if !may_lack_pods {
         return Ok(None);
     }
-    let lacking = match unscraped(selected, &suppliers, &scrapes, context) {
+    let lacking = match unscraped(selected, &suppliers, &scrapes, workload) {
         Some(0) => None,
         Some(count) => {
             let count = as_replicas(count);
@@ -108,14 +113,14 @@ pub(super) async fn find_selector_loss<S: Store>(
             let selector = selected.leaf.name();
             Some(Cause::UnscrapedPods { selector, count })
         }
-        None => silent(store, selected, &suppliers, &scrapes, context).await?,
+        None => silent(store, selected, &suppliers, &scrapes, workload).await?,
+    };
+    let Some(count) = lacking.as_ref().and_then(Cause::missing_pods) else {
+        return Ok(None);
     };
     // In a long rollout or a drain of nodes, some pod always lacks data, but each only briefly.
-    if let Some(count) = lacking.as_ref().and_then(Cause::missing_pods)
-        && workload.has_lasting_loss
-        && store.new_suppliers(scope).await? >= count.get().into()
-    {
-        return Ok(Some(Cause::StartingPods { count }));
+    if may_be_hidden || workload.has_lasting_loss && store.new_suppliers(scope).await? >= count.get().into() {
+        return Ok(Some(Cause::ChangingPods { count }));
     }
     Ok(lacking)
 }
@@ -137,7 +142,7 @@ fn unscraped<Scope>(
     selected: &Selected<'_, Scope>,
     suppliers: &[PodSeries],
     scrapes: &Scrapes,
-    context: &ProbeContext,
+    workload: Workload,
 ) -> Option<usize> {
     let down = &selected.current.down;
     let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
@@ -153,7 +158,6 @@ fn unscraped<Scope>(
     let with_port = names(scrapes.known.iter().filter(has_endpoint));
     let counts = |pod: &&PodSeries| has_endpoint(pod) || is_in_jobs(pod) && !with_port.contains(pod.pod.as_str());
     let up = names(scrapes.up.iter().filter(counts));
-    let workload = context.workload;
     let reached = workload.staying((&up | &selected.pods_with_data()).difference(&down).count());
     // A failed pod keeps its `up` series after it was replaced. It must not count as crash-looping, so count at most
     // the replicas that are not scraped.
@@ -169,12 +173,12 @@ async fn silent<S: Store>(
     selected: &Selected<'_, S::Scope>,
     suppliers: &[PodSeries],
     scrapes: &Scrapes,
-    context: &ProbeContext,
+    workload: Workload,
 ) -> Result<Option<Cause>, Failure> {
     let is_pushed = |PodSeries { target, .. }: &PodSeries| {
         !scrapes.jobs.contains(&target.job) && !selected.leaf.selector.is_recorded(&target.instance)
     };
-    let (with_data, workload) = (selected.pods_with_data(), context.workload);
+    let with_data = selected.pods_with_data();
     let lacking = workload
         .expected_pods()
         .saturating_sub(workload.staying(with_data.len()));

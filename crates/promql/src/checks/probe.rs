@@ -12,7 +12,8 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::checks::NEW_FOR;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
-use crate::plan::{LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
+use crate::checks::jobs::{JOBS, Jobs};
+use crate::plan::{AND_SAME_SERIES, LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
 
@@ -31,6 +32,8 @@ const DOWN: &str = "down";
 
 /// The maximum length of a matcher that lists scrape targets. A probe contains it twice.
 const MAX_LIST_BYTES: usize = 3 << 10;
+/// The maximum length of a matcher for `up` series, which a probe can contain six times.
+const MAX_SHORT_LIST_BYTES: usize = MAX_LIST_BYTES / 3;
 
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
 /// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
@@ -43,6 +46,8 @@ pub(crate) struct Probe<'a> {
     /// The lookback of the whole query.
     pub look_back: SignedDuration,
     pub own_pods: Option<&'a OwnPods<'a>>,
+    /// The jobs that supply the series.
+    pub jobs: &'a Jobs,
     /// The labels by which all results are grouped, if several autoscalers share the probe. A shared probe contains no
     /// pod names, so that its text is the same for all of them (R30).
     pub group: Option<&'a Pick>,
@@ -68,10 +73,17 @@ impl Probe<'_> {
             row("newest", &self.age("max", &[], leaf)),
             row("oldest", &self.age("min", &[], leaf)),
             row("series", &self.by("count", &[], &leaf.instant(NOW))),
-            row(DOWN, &self.down(NOW)),
             row("suppliers", &suppliers(NOW)),
             row("suppliers_before", &suppliers(self.look_back)),
         ];
+        let mut down = Vec::new();
+        if !self.jobs.are_large {
+            down.push(self.unreachable(NOW));
+        }
+        down.extend(self.without_backend(NOW));
+        if !down.is_empty() {
+            rows.push(row(DOWN, &down.join(" or ")));
+        }
         if let Some((own, labels)) = self.own_pods_selector() {
             rows.push(row("pods", &self.age("max", &labels, &own.alone())));
             if leaf.is_joined() {
@@ -81,18 +93,15 @@ impl Probe<'_> {
         rows.join(" or ")
     }
 
-    /// Returns the probe of the jobs and pods that had series within `span`, for a Missing reading.
-    pub(crate) fn ended_text(&self, span: SignedDuration) -> String {
-        let had = self.leaf.alone().function_over_range("last_over_time", span, NOW);
-        let jobs = self.by("count", &["job"], &had);
-        let mut rows = vec![row("lacks_up", &format!("{jobs} unless on (job) {}", self.up(NOW)))];
-        rows.extend(self.past_pods_text(span));
-        rows.join(" or ")
+    /// Returns the probe of the scrape targets that are down, which [`Self::current_text`] leaves out for large jobs. It
+    /// is the same for all selectors of these jobs.
+    pub(crate) fn down_text(&self) -> String {
+        row(DOWN, &self.unreachable(NOW))
     }
 
     /// Returns the labels that select the rows of a shared probe that concern every group.
-    pub(crate) fn ungrouped_rows() -> Pick {
-        Pick([(ROW.to_owned(), DOWN.to_owned())].into())
+    pub(crate) fn ungrouped_rows() -> [Pick; 2] {
+        [DOWN, JOBS].map(|name| Pick([(ROW.to_owned(), name.to_owned())].into()))
     }
 
     /// Reads the result of [`Self::current_text`]. Its scrape targets that are down may never have had the series, so
@@ -115,7 +124,7 @@ impl Probe<'_> {
             suppliers_before: rows.count("suppliers_before")?,
             pods,
             pods_left_out: if self.leaf.is_joined() { left_out } else { 0 },
-            lacks_up: rows.count("lacks_up")? > 0,
+            lacks_up: !self.jobs.names.is_subset(&self.jobs.scraped),
             down: rows.named(DOWN).map(Row::target).collect(),
             without_backend: without_backend.map(Row::target).collect(),
         })
@@ -124,15 +133,18 @@ impl Probe<'_> {
     /// Returns matchers that select at least the series of these scrape targets, so that the source does not read hours
     /// of all other series. They list the instances, or the jobs if a shared source has too many targets that are down.
     pub(crate) fn matchers_for(targets: &BTreeSet<ScrapeTarget>) -> Vec<String> {
-        let instances: BTreeSet<String> = targets.iter().map(|target| escaped(&target.instance)).collect();
-        let jobs: BTreeSet<String> = targets.iter().map(|target| escaped(&target.job)).collect();
-        for (name, values) in [("instance", instances), ("job", jobs)] {
-            let matcher = format!("{name}=~{}", quoted(&Vec::from_iter(values).join("|")));
-            if matcher.len() <= MAX_LIST_BYTES {
-                return vec![matcher];
-            }
-        }
-        Vec::new()
+        let instances = listing("instance", "=~", targets.iter().map(|it| it.instance.as_str()));
+        let jobs = listing("job", "=~", targets.iter().map(|it| it.job.as_str()));
+        Vec::from_iter([instances, jobs].into_iter().find(|it| it.len() <= MAX_LIST_BYTES))
+    }
+
+    /// Returns the probe of the scrape targets that had series within the selector's lookback.
+    pub(crate) fn targets_text(&self) -> String {
+        let had = self
+            .leaf
+            .alone()
+            .function_over_range("count_over_time", self.leaf.look_back, NOW);
+        row("targets", &self.by("count", &SCRAPE_TARGET, &had))
     }
 
     /// Returns the probe of the scrape targets that have series with these matchers.
@@ -258,8 +270,14 @@ impl Probe<'_> {
         let intervals = scrape_intervals(&leaf.name(), range, leaf.offset);
         let recent = leaf.alone().function_over_range("count_over_time", range / 2, NOW);
         let rows = [
-            row("interval", &self.by("min", &[], &format!("{intervals} and {lacking}"))),
-            row("recent", &self.by("count", &[], &format!("{recent} and {lacking}"))),
+            row(
+                "interval",
+                &self.by("min", &[], &format!("{intervals} {AND_SAME_SERIES} {lacking}")),
+            ),
+            row(
+                "recent",
+                &self.by("count", &[], &format!("{recent} {AND_SAME_SERIES} {lacking}")),
+            ),
         ];
         Some(rows.join(" or "))
     }
@@ -267,7 +285,14 @@ impl Probe<'_> {
     /// Returns a probe that checks whether any scrape target that supplied the series stayed up for the whole lookback.
     pub(crate) fn steady_text(&self) -> String {
         let Leaf { look_back, offset, .. } = *self.leaf;
-        let up = |ago| format!("up[{}ms]{}", look_back.as_millis(), offset_text(offset + ago));
+        let up = |ago| {
+            format!(
+                "{}[{}ms]{}",
+                self.jobs.up(NOW),
+                look_back.as_millis(),
+                offset_text(offset + ago)
+            )
+        };
         let (scrapes, expected) = (up(NOW), up(look_back + LOOKBACK_DELTA));
         let steady = format!("sum_over_time({scrapes}) >= 0.9 * count_over_time({expected})");
         let had = self.leaf.function_over_range("count_over_time", look_back, NOW);
@@ -287,14 +312,10 @@ impl Probe<'_> {
         ))
     }
 
-    /// Returns the probe of the target's pods that are up, and of all jobs. Autoscalers never share this probe.
+    /// Returns the probe of the target's pods that are up. Autoscalers never share this probe.
     pub(crate) fn scrapes_text(&self) -> Option<String> {
         let offset = offset_text(self.leaf.offset);
-        let up = row("up", &self.by_scraped_pod(|up| format!("{up}{offset} == 1"))?);
-        Some(format!(
-            "{up} or {}",
-            row("jobs", &format!("count by (job) (up{offset})"))
-        ))
+        Some(row("up", &self.by_scraped_pod(|up| format!("{up}{offset} == 1"))?))
     }
 
     /// Returns the probe of the target's pods that had an `up` series within `span`.
@@ -336,7 +357,7 @@ impl Probe<'_> {
         Scrapes {
             up: rows.named("up").map(pod).collect(),
             known: rows.named("known").map(pod).collect(),
-            jobs: rows.named("jobs").map(|row| row.label("job").to_owned()).collect(),
+            jobs: self.jobs.scraped.clone(),
         }
     }
 
@@ -374,7 +395,7 @@ impl Probe<'_> {
     fn age(&self, aggregation: &str, labels: &[&str], leaf: &Leaf) -> String {
         // The `and` is needed because the `timestamp` function of VictoriaMetrics ignores staleness markers.
         let times = format!(
-            "{} and {}",
+            "{} {AND_SAME_SERIES} {}",
             leaf.function_of("timestamp", NOW),
             leaf.selector.instant(leaf.offset)
         );
@@ -383,7 +404,7 @@ impl Probe<'_> {
     }
 
     fn up(&self, ago: SignedDuration) -> String {
-        format!("up{}", offset_text(self.leaf.offset + ago))
+        self.jobs.up(self.leaf.offset + ago)
     }
 
     /// Returns the selector for the series of the target's pods, and the labels that identify a pod's series.
@@ -418,20 +439,24 @@ impl Probe<'_> {
     /// Returns PromQL for the scrape targets that are down. The value is 0 if no Prometheus behind the source could
     /// scrape the target, and above 0 if its exporter reports that its backend is down.
     fn down(&self, ago: SignedDuration) -> String {
-        let unreachable = format!("max by (job, instance) ({}) == 0", self.up(ago));
-        let Some(gauge) = self.leaf.selector.backend_gauge() else {
-            return format!("({unreachable})");
-        };
+        let parts = [self.unreachable(ago)].into_iter().chain(self.without_backend(ago));
+        format!("({})", Vec::from_iter(parts).join(" or "))
+    }
+
+    fn unreachable(&self, ago: SignedDuration) -> String {
+        format!("max by (job, instance) ({}) == 0", self.up(ago))
+    }
+
+    fn without_backend(&self, ago: SignedDuration) -> Option<String> {
+        let gauge = self.jobs.selector(&self.leaf.selector.backend_gauge()?);
         let offset = self.leaf.offset + ago;
-        let mut reporting = format!("{{__name__={}}}{} == 0", quoted(&gauge), offset_text(offset));
+        let mut reporting = format!("{gauge}{} == 0", offset_text(offset));
         // For the present, `confirm_down` makes this check, because each group of a shared probe has its own series.
         if !ago.is_zero() {
-            reporting = format!(
-                "{reporting} unless on (job, instance) {}",
-                self.leaf.selector.instant(offset)
-            );
+            let series = self.leaf.selector.instant(offset);
+            reporting = format!("{reporting} unless on (job, instance) {series}");
         }
-        format!("({unreachable} or count by (job, instance) ({reporting}))")
+        Some(format!("count by (job, instance) ({reporting})"))
     }
 
     /// Returns the probe that counts the series that were interrupted at the start of the range and have since resumed.
@@ -446,7 +471,7 @@ impl Probe<'_> {
         let stayed_up = format!("{} == 1 and {} == 1", self.up(range), self.up(range - range / 4));
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
         let had = self.at_any_of(&earlier);
-        let resumed = format!("({in_range} unless on (job, instance) ({active})) and ({had})");
+        let resumed = format!("({in_range} unless on (job, instance) ({active})) {AND_SAME_SERIES} ({had})");
         Some(row("resumed", &self.by("count", &[], &resumed)))
     }
 
@@ -489,6 +514,17 @@ impl Probe<'_> {
         let had: Vec<String> = times.iter().map(|ago| self.leaf.instant(*ago)).collect();
         had.join(" or ")
     }
+}
+
+/// Returns a matcher that lists these values of a label, with the operator `=~` or `!~`.
+fn listing<'a>(name: &str, operator: &str, values: impl Iterator<Item = &'a str>) -> String {
+    let values: BTreeSet<String> = values.map(escaped).collect();
+    format!("{name}{operator}{}", quoted(&Vec::from_iter(values).join("|")))
+}
+
+/// Like [`listing`], but returns `None` if the matcher is too long for a probe of `up` series.
+pub(crate) fn any_of<'a>(name: &str, operator: &str, values: impl Iterator<Item = &'a str>) -> Option<String> {
+    Some(listing(name, operator, values)).filter(|matcher| matcher.len() <= MAX_SHORT_LIST_BYTES)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Sends the probes that the data checks need for one query. Autoscalers that select their series from the same query
 //! result share these probes (R30).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -10,7 +11,8 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use super::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers};
+use super::jobs::{Jobs, current_jobs_text, job_names, other_jobs_text};
+use super::probe::{OwnPods, Probe, Rows, any_of, matchers, per_pod_matchers};
 use super::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
@@ -20,6 +22,9 @@ use crate::response::{Answer, OwnSeries, Pick, QueryResult, Value};
 /// The period that a new probe reads to complete a reused response: that response's maximum age, plus five minutes for
 /// late samples.
 const RECENT: SignedDuration = SignedDuration::from_mins(10);
+
+/// The longest time for which autoscalers share the response about which scrape targets of large jobs are down.
+const LARGE_JOBS_AGE: SignedDuration = SignedDuration::from_secs(15);
 
 /// The probes of one query at one evaluation.
 pub(super) struct Probes<'a> {
@@ -34,12 +39,12 @@ pub(super) struct Probes<'a> {
 }
 
 /// The series of one selector that concern the target.
+#[derive(Clone)]
 pub(super) struct Scope {
     leaf: Leaf,
     /// The label values that select this autoscaler's results from a shared probe.
     group: Option<Pick>,
-    /// The pods that had series in the last hours, if the first probe has already returned them.
-    past_pods: Option<Vec<PodSeries>>,
+    jobs: Jobs,
     /// The number of series with enough samples for a rate, if the first probe has already returned it.
     with_rate: Option<u64>,
 }
@@ -90,12 +95,13 @@ impl<'a> Probes<'a> {
         scopes
     }
 
-    fn probe<'b>(&'b self, leaf: &'b Leaf, group: Option<&'b Pick>) -> Probe<'b> {
+    fn probe<'b>(&'b self, scope: &'b Scope) -> Probe<'b> {
         Probe {
-            leaf,
+            leaf: &scope.leaf,
             look_back: self.query.look_back(),
             own_pods: self.own_pods.as_ref(),
-            group,
+            jobs: &scope.jobs,
+            group: scope.group.as_ref(),
         }
     }
 
@@ -110,20 +116,18 @@ impl<'a> Probes<'a> {
         scope: &Scope,
         text: impl Fn(Probe<'_>) -> Option<String>,
     ) -> Result<Arc<Answer>, Failure> {
-        let Scope { leaf, group, .. } = scope;
-        let text_of = |probe| text(probe).map(Arc::from).ok_or(Failure::of(FailureClass::Internal));
-        let Some(group) = group else {
-            return self.send(kind, &text_of(self.probe(leaf, None))?).await;
+        let text_of = |probe: Probe<'_>| text(probe).map(Arc::from).ok_or(Failure::of(FailureClass::Internal));
+        let Some(group) = &scope.group else {
+            return self.send(kind, &text_of(self.probe(scope))?).await;
         };
-        let shared = text_of(self.probe(leaf, Some(group)))?;
+        let shared = text_of(self.probe(scope))?;
         let pending = self.prometheus.fetch_shared(kind, self.query, &shared, self.deadline);
         match pending.await {
             Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked_with(group, &Probe::ungrouped_rows())))),
             // A shared probe has several results for each series, so its response can exceed the size limit. Then probe
             // only this autoscaler's series.
             Err(failure) if failure.class == FailureClass::AnswerTooLarge => {
-                let own = leaf.within(&matchers(group));
-                self.send(kind, &text_of(self.probe(&own, None))?).await
+                self.send(kind, &text_of(self.probe(&scope.unshared()))?).await
             }
             Err(failure) => Err(failure),
         }
@@ -145,6 +149,95 @@ impl<'a> Probes<'a> {
         // Boxed, because thousands of evaluations may wait for probes, and most need none of the past.
         let (new, past) = Box::pin(try_join(new, past)).await?;
         Ok(vec![new, past])
+    }
+
+    /// Returns the jobs that had series within [`HISTORY`], as of some minutes ago. It asks for the current jobs first,
+    /// so that the source need not read hours of their series.
+    async fn past_jobs(&self, leaf: &Leaf) -> Result<BTreeSet<String>, Failure> {
+        let response = self
+            .send(RequestKind::PastProbe, &current_jobs_text(leaf).into())
+            .await?;
+        let mut names = job_names(&Rows::new(&response)?);
+        if let Some(text) = other_jobs_text(leaf, &names, HISTORY) {
+            let response = self.send(RequestKind::PastProbe, &text.into()).await?;
+            names.extend(job_names(&Rows::new(&response)?));
+        }
+        Ok(names)
+    }
+
+    /// Probes the current series of one variant of a selector. With `counts_rates`, the same request also counts the
+    /// series that have a rate.
+    async fn current_of(
+        &self,
+        leaf: Leaf,
+        group: Option<Pick>,
+        counts_rates: bool,
+    ) -> Result<(Scope, Current), Failure> {
+        let names = self.past_jobs(&leaf).await?;
+        let mut scope = Scope {
+            leaf,
+            group,
+            jobs: self.prometheus.count_targets(names, self.deadline).await?,
+            with_rate: None,
+        };
+        let text = |probe: Probe<'_>| {
+            let mut rows = vec![probe.current_text()];
+            rows.extend(other_jobs_text(probe.leaf, &probe.jobs.names, RECENT));
+            if counts_rates {
+                rows.extend(probe.with_rate_text());
+            }
+            Some(rows.join(" or "))
+        };
+        let mut responses = vec![self.fetch(&scope, text).await?];
+        // The list of jobs is some minutes old, and no change may rest on old facts (R1).
+        let new_jobs = job_names(&Rows::of_all(&responses)?);
+        if !new_jobs.is_empty() {
+            let names = &scope.jobs.names | &new_jobs;
+            scope.jobs = self.prometheus.count_targets(names, self.deadline).await?;
+            responses = vec![self.fetch(&scope, text).await?];
+        }
+        if scope.jobs.are_large {
+            let current = self.probe(&scope).current(&Rows::of_all(&responses)?)?;
+            responses.extend(self.down_in_large_jobs(&scope, &current).await?);
+        }
+        let rows = Rows::of_all(&responses)?;
+        if counts_rates {
+            scope.with_rate = Some(rows.count("with_rate")?);
+        }
+        let mut current = self.probe(&scope).current(&rows)?;
+        self.confirm_down(&scope, &mut current).await?;
+        Ok((scope, current))
+    }
+
+    /// Probes which scrape targets of large jobs are down, once in an interval for all autoscalers. If the selector has
+    /// lost or gained a supplier, also probes its own scrape targets now.
+    async fn down_in_large_jobs(&self, scope: &Scope, current: &Current) -> Result<Vec<Arc<Answer>>, Failure> {
+        let text = self.probe(scope).down_text().into();
+        let max_age = self.context.interval.min(LARGE_JOBS_AGE).unsigned_abs();
+        let shared = self.prometheus.fetch_recent(&text, max_age, self.deadline).await?;
+        let mut responses = vec![self.noting_warnings(shared)];
+        if current.suppliers != current.suppliers_before {
+            let own = self.with_own_targets(scope.clone()).await?;
+            if !own.jobs.are_large {
+                responses.push(self.fetch(&own, |probe| Some(probe.down_text())).await?);
+            }
+        }
+        Ok(responses)
+    }
+
+    /// Confines `up` in large jobs to the scrape targets that had series within the lookback, if they can be listed.
+    async fn with_own_targets(&self, mut scope: Scope) -> Result<Scope, Failure> {
+        if scope.jobs.are_large {
+            let response = self.fetch(&scope, |probe| Some(probe.targets_text())).await?;
+            let rows = Rows::new(&response)?;
+            let instances = rows.named("targets").map(|row| row.label("instance"));
+            if let Some(matcher) = any_of("instance", "=~", instances) {
+                scope = scope.unshared();
+                scope.jobs.matcher = Some(matcher);
+                scope.jobs.are_large = false;
+            }
+        }
+        Ok(scope)
     }
 
     /// Keeps only those scrape targets in `current` that are down and had series in `scope`.
@@ -175,36 +268,15 @@ impl Store for Probes<'_> {
 
     async fn current(&self, leaf: &Leaf, reading: &Reading) -> Result<(Scope, Current), Failure> {
         let mut scopes = self.scopes(leaf).into_iter().peekable();
-        // A missing result is checked at every evaluation. To save requests, this probe also returns the pods that had
-        // series earlier, and counts the series that have a rate.
+        // An empty result is checked at every evaluation, so this probe also counts the rates, which saves a request.
         let is_empty = reading.value().is_none();
-        let is_missing = matches!(reading, Reading::Missing { .. });
         loop {
             let (leaf, group) = scopes.next().expect("a selector has a scope");
-            let mut scope = Scope::new(leaf, group);
-            let present = |probe: Probe<'_>| match probe.with_rate_text() {
-                Some(with_rate) if is_empty => Some(format!("{} or {with_rate}", probe.current_text())),
-                _ => Some(probe.current_text()),
-            };
-            let responses = if is_missing {
-                let past = |probe: Probe<'_>, span| Some(probe.ended_text(span));
-                self.fetch_with_past(&scope, present, past).await?
-            } else {
-                vec![self.fetch(&scope, present).await?]
-            };
-            let (probe, rows) = (self.probe(&scope.leaf, scope.group.as_ref()), Rows::of_all(&responses)?);
-            let mut current = probe.current(&rows)?;
-            self.confirm_down(&scope, &mut current).await?;
+            let (scope, current) = Box::pin(self.current_of(leaf, group, is_empty)).await?;
             // If the reading has no value, do not try a wider selector: it would only find the series of other
             // autoscalers.
             let is_final = is_empty && self.context.per_pod.is_none();
             if current.has_any() || is_final || scopes.peek().is_none() {
-                if is_missing {
-                    scope.past_pods = Some(probe.past_pods(&rows)?);
-                }
-                if is_empty {
-                    scope.with_rate = Some(rows.count("with_rate")?);
-                }
                 return Ok((scope, current));
             }
         }
@@ -234,10 +306,11 @@ impl Store for Probes<'_> {
     }
 
     async fn resumed(&self, scope: &Scope, delay: SignedDuration) -> Result<u64, Failure> {
-        if self.probe(&scope.leaf, None).resumed_text().is_none() {
+        if self.probe(scope).resumed_text().is_none() {
             return Ok(0);
         }
-        let response = self.fetch(&scope.delayed(delay), |probe| probe.resumed_text()).await?;
+        let scope = self.with_own_targets(scope.delayed(delay)).await?;
+        let response = self.fetch(&scope, |probe| probe.resumed_text()).await?;
         Rows::new(&response)?.count("resumed")
     }
 
@@ -268,9 +341,8 @@ impl Store for Probes<'_> {
     }
 
     async fn is_steady(&self, scope: &Scope, delay: SignedDuration) -> Result<bool, Failure> {
-        let response = self
-            .fetch(&scope.delayed(delay), |probe| Some(probe.steady_text()))
-            .await?;
+        let scope = self.with_own_targets(scope.delayed(delay)).await?;
+        let response = self.fetch(&scope, |probe| Some(probe.steady_text())).await?;
         Ok(Rows::new(&response)?.count("steady")? > 0)
     }
 
@@ -279,33 +351,28 @@ impl Store for Probes<'_> {
     }
 
     async fn past_pods(&self, scope: &Scope) -> Result<Vec<PodSeries>, Failure> {
-        if let Some(known) = &scope.past_pods {
-            return Ok(known.clone());
-        }
         let responses = self
             .fetch_with_past(scope, |_| None, |probe, span| probe.past_pods_text(span))
             .await?;
-        self.probe(&scope.leaf, scope.group.as_ref())
-            .past_pods(&Rows::of_all(&responses)?)
+        self.probe(scope).past_pods(&Rows::of_all(&responses)?)
     }
 
     async fn scrapes(&self, scope: &Scope) -> Result<Scrapes, Failure> {
         if self.own_pods.is_none() {
             return Ok(Scrapes::default());
         }
-        let unshared = Scope::new(scope.leaf.clone(), None);
+        let unshared = scope.unshared();
         let known = |probe: Probe<'_>, span| probe.known_scrapes_text(span);
         let responses = self
             .fetch_with_past(&unshared, |probe| probe.scrapes_text(), known)
             .await?;
-        Ok(self.probe(&scope.leaf, None).scrapes(&Rows::of_all(&responses)?))
+        Ok(self.probe(scope).scrapes(&Rows::of_all(&responses)?))
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {
         let past = |probe: Probe<'_>, span| Some(probe.last_sample_text(target, span));
         let responses = self.fetch_with_past(scope, |_| None, past).await.ok()?;
-        self.probe(&scope.leaf, None)
-            .last_sample(&Rows::of_all(&responses).ok()?)
+        self.probe(scope).last_sample(&Rows::of_all(&responses).ok()?)
     }
 
     async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {
@@ -327,29 +394,35 @@ impl Store for Probes<'_> {
     }
 
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {
-        let text = format!("count(up) and count(up{})", offset_text(look_back)).into();
-        let response = self.send(RequestKind::Proof, &text).await?;
-        Ok(matches!(&response.value, Value::Vector(series) if !series.is_empty()))
+        // One scrape target is proof enough, and the source may have many.
+        let one = self.prometheus.any_target(self.deadline).await;
+        for matchers in one.into_iter().chain([String::new()]) {
+            let text = format!("count(up{matchers}) and count(up{matchers}{})", offset_text(look_back)).into();
+            let response = self.send(RequestKind::Proof, &text).await?;
+            if matches!(&response.value, Value::Vector(series) if !series.is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
 impl Scope {
-    const fn new(leaf: Leaf, group: Option<Pick>) -> Self {
+    /// Returns the same series for a probe whose text is specific to the target, and so cannot be shared.
+    fn unshared(&self) -> Self {
+        let picked = self.group.as_ref().map(matchers).unwrap_or_default();
         Self {
-            leaf,
-            group,
-            past_pods: None,
-            with_rate: None,
+            leaf: self.leaf.within(&picked),
+            group: None,
+            ..self.clone()
         }
     }
 
-    /// Returns the same series for a probe that names the target's pods, and so cannot be shared.
-    fn unshared(&self) -> Self {
-        let picked = self.group.as_ref().map(matchers).unwrap_or_default();
-        Self::new(self.leaf.within(&picked), None)
-    }
-
     fn delayed(&self, delay: SignedDuration) -> Self {
-        Self::new(self.leaf.delayed(delay), self.group.clone())
+        Self {
+            leaf: self.leaf.delayed(delay),
+            with_rate: None,
+            ..self.clone()
+        }
     }
 }

@@ -12,7 +12,7 @@ use super::{Checked, ProbeContext, Store, loss};
 /// needs only its clients back, and a scrape.
 const GAUGE_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
 
-/// Reports unready replicas and fading rates, for a result that may otherwise cause a scale-down.
+/// Reports unready replicas, new pods and fading rates, for a result that may otherwise cause a scale-down.
 pub(super) async fn find<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -25,6 +25,7 @@ pub(super) async fn find<S: Store>(
     }
     let mut causes = Vec::from_iter(unready_replicas(store, selectors, context).await?);
     for selected in selectors.iter().filter(|selected| !selected.leaf.lingers) {
+        causes.extend(new_pods(store, selected, context).await?);
         let with_data = selected.pods_with_data();
         let fading = checked.amounts.keys().filter(|pod| !with_data.contains(pod.as_str()));
         let pods: BTreeSet<String> = fading.cloned().collect();
@@ -40,6 +41,27 @@ pub(super) async fn find<S: Store>(
         }
     }
     Ok(causes)
+}
+
+/// Reports how much a total of rates may lack, because each new pod's series misses up to one scrape interval. With
+/// `perPod`, R10 covers new pods.
+async fn new_pods<S: Store>(
+    store: &S,
+    selected: &Selected<'_, S::Scope>,
+    context: &ProbeContext,
+) -> Result<Option<Cause>, Failure> {
+    let (Some(range), Some(interval), Ok(counts)) = (selected.leaf.range, selected.interval, &selected.range) else {
+        return Ok(None);
+    };
+    let has_begun = counts.series > counts.series_before || counts.is_uneven();
+    if !has_begun || context.per_pod.is_some() || selected.current.pods.is_empty() {
+        return Ok(None);
+    }
+    let new = store.new_suppliers(&selected.scope).await?;
+    let of_one_pod = interval.as_millis().saturating_mul(100) / range.as_millis().max(1);
+    let percent = of_one_pod.saturating_mul(new.into()) / i128::from(selected.current.suppliers.max(1));
+    let percent = u32::try_from(percent).unwrap_or(u32::MAX);
+    Ok((percent > 0).then_some(Cause::NewPods { percent }))
 }
 
 /// Reports the replicas that were unready within the lookback of a selector, unless its series are known to be foreign.

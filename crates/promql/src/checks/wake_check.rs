@@ -155,7 +155,9 @@ impl Check<'_> {
         if series.is_empty() {
             return Ok(Origin::NoSeries);
         }
-        let text = self.jobs_text(leaf, series).into();
+        let names = series.iter().map(|row| row.label("job").to_owned()).collect();
+        let are_large = self.prometheus.count_targets(names, self.deadline).await?.are_large;
+        let text = self.jobs_text(leaf, series, are_large).into();
         let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
         let rows = Rows::new(&response)?;
         let jobs = |name| rows.named(name).map(|row| row.label("job")).collect::<BTreeSet<_>>();
@@ -188,27 +190,27 @@ impl Check<'_> {
 
     /// Returns a probe about the scrape jobs of these series. It finds which jobs were scraped, which have a scrape
     /// target that is up, and which of the relevant scrape targets still exist.
-    fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>]) -> String {
+    ///
+    /// If the jobs `are_large`, it reads only the relevant scrape targets. Some of the others are always up.
+    fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>], are_large: bool) -> String {
         let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
         let own = any_of(self.addresses.iter().map(String::as_str).collect());
         let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
         let jobs = format!("job=~{}", quoted(&of_series("job")));
-        let history = HISTORY.as_secs();
-        let mut rows = vec![
-            row(
+        let relevant = format!("up{{{jobs},instance=~{instances}}}");
+        let mut rows = vec![row("targets", &format!("count by (job, instance) ({relevant})"))];
+        let up = if are_large { relevant } else { format!("up{{{jobs}}}") };
+        if !are_large {
+            let history = HISTORY.as_secs();
+            rows.push(row(
                 "scraped",
-                &format!("count by (job) (last_over_time(up{{{jobs}}}[{history}s]))"),
-            ),
-            row("up", &format!("count by (job) (up{{{jobs}}} == 1)")),
-            row(
-                "targets",
-                &format!("count by (job, instance) (up{{{jobs},instance=~{instances}}})"),
-            ),
-        ];
+                &format!("count by (job) (last_over_time({up}[{history}s]))"),
+            ));
+            rows.push(row("up", &format!("count by (job) ({up} == 1)")));
+        }
         // The selector may have no series while the target is idle, so `up` stands in for them.
         if let (Some(_), Some(range)) = (leaf.rate_function, leaf.range) {
-            let up = format!("up{{{jobs}}}");
             let intervals = scrape_intervals(&up, range, SignedDuration::ZERO);
             let slow = format!(
                 "min by (job) {intervals} unless on (job) rate({up}[{}ms])",

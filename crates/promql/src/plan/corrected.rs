@@ -8,7 +8,7 @@ use super::leaves::{fades, followed};
 use super::literals::MaskedQuery;
 use super::rewrite::{Shiftable, rewritten};
 use super::selector::Selector;
-use super::{Leaf, offset_text};
+use super::{AND_SAME_SERIES, Leaf, offset_text};
 
 /// The changes with which a query is rewritten to correct its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl Correction<'_> {
             },
             range: range.try_into().ok()?,
         };
-        Some(format!("({part} and last_over_time({recent}{since}))"))
+        Some(format!("({part} {AND_SAME_SERIES} last_over_time({recent}{since}))"))
     }
 
     /// Shifts a selector by its delay.

@@ -18,6 +18,13 @@ use super::rewrite::Shiftable;
 /// them wherever it uses the selector. If one is omitted, the probe only checks more series than necessary.
 const MAX_PARTNER_BYTES: usize = 512;
 
+/// The labels that Prometheus' feature `type-and-unit-labels` adds. Functions drop them like the metric name, but vector
+/// matching does not ignore them.
+const METADATA_LABELS: [&str; 2] = ["__type__", "__unit__"];
+
+/// The operator that matches a series with a function's result for it, despite [`METADATA_LABELS`].
+pub(crate) const AND_SAME_SERIES: &str = "and ignoring (__type__, __unit__)";
+
 /// The maximum number of joins that are tracked for a selector. The innermost ones are kept.
 const MAX_JOINS: usize = 3;
 
@@ -265,8 +272,10 @@ impl Key {
         let list = |labels: &BTreeSet<String>| labels.iter().cloned().collect::<Vec<_>>().join(", ");
         match self {
             Self::On(labels) => format!("on ({}) ", list(labels)),
-            Self::Ignoring(labels) if labels.is_empty() => String::new(),
-            Self::Ignoring(labels) => format!("ignoring ({}) ", list(labels)),
+            Self::Ignoring(labels) => {
+                let metadata = METADATA_LABELS.map(str::to_owned).into();
+                format!("ignoring ({}) ", list(&(labels | &metadata)))
+            }
         }
     }
 }

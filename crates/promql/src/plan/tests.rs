@@ -109,12 +109,12 @@ fn r2_probe_of_a_joined_selector_reads_only_series_that_match_the_join() {
         (
             "topk(3, load) and ignoring (x) ready",
             "load",
-            "(load and ignoring (x) (ready))",
+            "(load and ignoring (__type__, __unit__, x) (ready))",
         ),
         (
             "label_replace(load, 'pod', '$1', 'name', '(.*)') and on (pod) ready",
             "load",
-            "(load and ignoring (pod) (label_replace(load, 'pod', '$1', 'name', '(.*)') and on (pod) (ready)))",
+            "(load and ignoring (__type__, __unit__, pod) (label_replace(load, 'pod', '$1', 'name', '(.*)') and on (pod) (ready)))",
         ),
         (
             "label_replace(load, 'zone', '$1', 'node', '(.*)') and on (pod) ready",
@@ -171,17 +171,20 @@ fn r2a_corrected_query_excludes_series_without_recent_samples() {
     for (query, expected) in [
         (
             "sum(m{a=\"x\"})",
-            "sum((m{a=\"x\"} and last_over_time(m{a=\"x\"}[30s])))",
+            "sum((m{a=\"x\"} and ignoring (__type__, __unit__) last_over_time(m{a=\"x\"}[30s])))",
         ),
         ("sum(rate(m[5m]))", "sum(rate(m[5m]))"),
-        ("sum(irate(m[5m]))", "sum((irate(m[5m]) and last_over_time(m[30s])))"),
+        (
+            "sum(irate(m[5m]))",
+            "sum((irate(m[5m]) and ignoring (__type__, __unit__) last_over_time(m[30s])))",
+        ),
         (
             "max(max_over_time(m[5m]))",
-            "max((max_over_time(m[5m]) and last_over_time(m[30s])))",
+            "max((max_over_time(m[5m]) and ignoring (__type__, __unit__) last_over_time(m[30s])))",
         ),
         (
             "max_over_time(sum(m)[5m:])",
-            "max_over_time(sum((m and last_over_time(m[30s])))[5m:])",
+            "max_over_time(sum((m and ignoring (__type__, __unit__) last_over_time(m[30s])))[5m:])",
         ),
         ("time() - timestamp(m)", "time() - timestamp(m)"),
     ] {
@@ -194,11 +197,13 @@ fn r2a_corrected_query_excludes_series_without_recent_samples() {
     // In a query shifted into the past, a series is alive if it has a later sample.
     assert_eq!(
         living("sum(m offset 1m)", second * 40).as_deref(),
-        Some("sum((m offset 100s and last_over_time(m[40s] offset 60s)))")
+        Some("sum((m offset 100s and ignoring (__type__, __unit__) last_over_time(m[40s] offset 60s)))")
     );
     assert_eq!(
         living("max_over_time(sum(m)[5m:])", second * 40).as_deref(),
-        Some("max_over_time(sum((m and last_over_time(m[40s] offset -40s)))[5m:] offset 40s)")
+        Some(
+            "max_over_time(sum((m and ignoring (__type__, __unit__) last_over_time(m[40s] offset -40s)))[5m:] offset 40s)"
+        )
     );
 }
 

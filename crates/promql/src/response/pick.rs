@@ -58,11 +58,13 @@ impl Indexed {
         }
     }
 
-    /// Returns the response with the series that match `pick`, followed by those that match `further`.
-    pub(crate) fn picked_with(&self, pick: &Pick, further: &Pick) -> Answer {
+    /// Returns the response with the series that match `pick`, followed by those that match each of `further`.
+    pub(crate) fn picked_with(&self, pick: &Pick, further: &[Pick]) -> Answer {
         let mut response = self.picked(pick);
-        if let (Value::Vector(series), Value::Vector(further)) = (&mut response.value, self.picked(further).value) {
-            series.extend(further);
+        for pick in further {
+            if let (Value::Vector(series), Value::Vector(more)) = (&mut response.value, self.picked(pick).value) {
+                series.extend(more);
+            }
         }
         response
     }

@@ -179,10 +179,15 @@ impl Monitored {
         }
     }
 
-    /// Evicts the oldest pods, as far as a disruption budget of `most_unready` pods allows.
+    /// Evicts the oldest pods, as far as a disruption budget of `most_unready` pods allows. A pod stays until it has
+    /// been scraped twice, because otherwise no rate shows its load.
     pub(super) fn evict(&mut self, most_unready: usize) {
         let count = most_unready.saturating_sub(self.starting_pods());
-        self.pods.drain(..count.min(self.pods.len() - 1));
+        let measured = self
+            .pods
+            .iter()
+            .filter(|pod| pod.ready_at + self.setup.scrape * 2 <= self.now);
+        self.pods.drain(..count.min(measured.count().saturating_sub(1)));
         self.match_replicas();
     }
 

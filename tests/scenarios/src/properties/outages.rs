@@ -222,3 +222,36 @@ fn r2_unready_pods_do_not_delay_a_scale_up() {
         assert!(checked <= unchecked, "{supplier:?}: {checked}, {unchecked}");
     }
 }
+
+#[test]
+fn r2_outage_warns_within_three_minutes() {
+    for supplier in [Supplier::Pods, Supplier::Exporters(3)] {
+        for loss in [Unready(10), Unready(3), CrashLoop(8), Down(2), Unscraped(5)] {
+            // Only a failed scrape shows that an exporter is lost.
+            if supplier != Supplier::Pods && loss != Down(2) {
+                continue;
+            }
+            let mut world = ten_pods(supplier, 300, true);
+            world.lose(loss, seconds(0), minutes(10));
+            world.run(seconds(105)).for_each(drop);
+            assert!(!world.warns(), "{supplier:?} {loss:?}");
+            world.run(seconds(75)).for_each(drop);
+            assert!(world.warns(), "{supplier:?} {loss:?}");
+        }
+    }
+}
+
+/// The limit of the lock: if no other pod takes over the load of an unready one, the Ready pods can look like too many.
+#[test]
+fn r2_load_that_is_tied_to_unready_pods_is_protected_only_near_the_target_value() {
+    for (needed, lowest) in [(10, 10), (9, 10), (8, 6), (5, 4)] {
+        let mut world = ten_pods(Supplier::Pods, 300, true);
+        world.needed = needed;
+        world.lose(Unready(3), seconds(0), minutes(10));
+        assert_eq!(
+            world.run(minutes(7)).min().map(|it| it.min(10)),
+            Some(lowest),
+            "{needed} needed"
+        );
+    }
+}

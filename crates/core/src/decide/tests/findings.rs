@@ -173,7 +173,7 @@ fn r4_infinite_result_counts_as_work_even_if_nan_is_configured_as_zero() {
 }
 
 #[test]
-fn r2_summary_explains_the_estimate_for_unscraped_pods_and_how_to_disable_it() {
+fn r2_summary_explains_the_estimate_for_unscraped_pods() {
     let decision = decide_with(&policy(), &observe(6, fresh("200")), &unscraped(1), &settled(6), at(0));
     let summary = explain::summary(&decision);
     let words: Vec<&str> = summary.split([' ', ',', ';', ':', '(', ')']).collect();
@@ -182,13 +182,13 @@ fn r2_summary_explains_the_estimate_for_unscraped_pods_and_how_to_disable_it() {
     for word in ["load", "6", "3", "2", "33.333", "100", "1"] {
         assert!(words.contains(&word), "{word}: {summary}");
     }
-    for part in [explain::time(at(0)).as_str(), "up is 1", "dataChecks: Disabled"] {
+    for part in [explain::time(at(0)).as_str(), "up is 1"] {
         assert!(summary.contains(part), "{part}: {summary}");
     }
 }
 
 #[test]
-fn r2_scale_up_names_no_unscraped_pod_and_never_advises_skipping_a_check() {
+fn r2_scale_up_names_no_unscraped_pod() {
     let summary = |reading, details| {
         explain::summary(&decide_with(
             &policy(),
@@ -202,39 +202,56 @@ fn r2_scale_up_names_no_unscraped_pod_and_never_advises_skipping_a_check() {
         summary(fresh("400"), unscraped(1)),
         summary(fresh("400"), Details::default())
     );
-    let (selector, range) = ("load".to_owned(), jiff::SignedDuration::from_mins(1));
-    let cause = Cause::RangeNotFull { selector, range };
-    let partial = |value| Reading::Partial {
-        value: quantity(value),
-        cause: cause.to_partial(Replicas::new(2)),
-    };
+}
+
+/// Returns the decisions at these seconds, while a finding holds or limits a scale-down from 6 to 2.
+fn while_found<const N: usize>(cause: &Cause, is_hold: bool, seconds: [i64; N]) -> [crate::Decision; N] {
+    let mut reading = fresh("200");
+    if is_hold {
+        let (value, cause) = (quantity("200"), cause.to_partial(Replicas::new(6)));
+        reading = Reading::Partial { value, cause };
+    }
     let mut details = Details::default();
     details.findings.push(Finding::new("load", cause.clone()));
-    let advises = ["400", "100"].map(|value| summary(partial(value), details.clone()).contains("dataChecks"));
-    assert_eq!(advises, [false, true]);
+    let mut history = settled(6);
+    seconds.map(|second| {
+        let decision = decide_with(&policy(), &observe(6, reading.clone()), &details, &history, at(second));
+        history = decision.history.clone();
+        decision
+    })
 }
 
 #[test]
-fn r2_summary_advises_skipping_a_check_only_once_new_pods_had_time_for_a_scrape() {
-    let mut history = settled(4);
-    let change = crate::Change {
-        from: Replicas::new(2),
-        to: Replicas::new(4),
-        at: at(0),
-        cause: crate::ChangeCause::Ours,
+fn r2_check_that_only_waits_is_not_a_fault_and_advises_no_setting() {
+    let (selector, count) = (|| "load".to_owned(), Replicas::new(4));
+    let range = jiff::SignedDuration::from_mins(5);
+    let unscraped = Cause::UnscrapedPods {
+        selector: selector(),
+        count,
     };
-    history.record_change(change, &policy());
-    let advises = [15, 90].map(|second| {
-        let decision = decide_with(
-            &policy(),
-            &observe(4, fresh("200")),
-            &unscraped(2),
-            &history,
-            at(second),
+    let filling = Cause::RangeNotFull {
+        selector: selector(),
+        range,
+    };
+    // After 0 s, 105 s, 2 minutes, 30 minutes and an hour.
+    for (cause, is_hold, faults) in [
+        (unscraped.clone(), false, [false, false, true, true, true]),
+        (unscraped, true, [false, false, true, true, true]),
+        (filling, true, [false, false, false, false, true]),
+        (Cause::ChangingPods { count }, false, [false; 5]),
+        (Cause::UnreadyReplicas { count }, false, [false; 5]),
+        (Cause::StuckReplicas { count }, false, [true; 5]),
+        (Cause::StaleSamples { selector: selector() }, true, [true; 5]),
+    ] {
+        let decisions = while_found(&cause, is_hold, [0, 105, 120, 1_800, 3_600]);
+        assert_eq!(
+            decisions.each_ref().map(crate::Decision::has_data_fault),
+            faults,
+            "{cause:?}"
         );
-        explain::summary(&decision).contains("dataChecks")
-    });
-    assert_eq!(advises, [false, true]);
+        let advises = explain::summary(&decisions[4]).contains("dataChecks");
+        assert_eq!(advises, matches!(cause, Cause::StuckReplicas { .. }), "{cause:?}");
+    }
 }
 
 #[test]

@@ -95,7 +95,8 @@ fn each_data_check_has_its_own_message() {
         Cause::LongRange(advice(300, 15)),
         Cause::UnreadyReplicas { count },
         Cause::StuckReplicas { count },
-        Cause::StartingPods { count },
+        Cause::ChangingPods { count },
+        Cause::NewPods { percent: 12 },
         Cause::FadingRates {
             selector: selector(),
             pods: ["web-0", "web-1"].map(str::to_owned).into(),

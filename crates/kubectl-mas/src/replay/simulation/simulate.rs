@@ -7,7 +7,7 @@ use autoscaler_core::policy::Source;
 use autoscaler_core::schedule::Schedules;
 use autoscaler_core::{
     Change, ChangeCause, Details, History, Inputs, MetricPolicy, MetricReading, Observation, Quantity, Reading,
-    Replicas, Standing,
+    Replicas, Standing, Startup,
 };
 use jiff::Timestamp;
 
@@ -68,6 +68,8 @@ impl Simulation<'_> {
                 let mut inputs = Inputs::new(policy, &world.observation, &history, now);
                 inputs.schedules = Some(&world.schedules);
                 inputs.cap_reading = world.cap_reading.as_ref();
+                let ready = world.observation.ready;
+                inputs.startup = ready.map(|ready| Startup::new(ready, Startup::PROGRESS_DEADLINE, true));
                 let decision = inputs.decide(&mut world.details, |metric, _| forecasts.get(&metric.name)?[step]);
                 (to, history) = (decision.desired, decision.history);
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use autoscaler_core::{Replicas, Rollout};
+use autoscaler_core::{Replicas, Rollout, Startup};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::core::{DynamicObject, Selector};
@@ -10,9 +10,6 @@ use serde_json::Value;
 
 use super::rollout::rolls;
 use super::writers::{OWNERSHIP_REMEDY, Owner, applied_by, last_set_by, writes_workload};
-
-/// The default `progressDeadlineSeconds` of a Deployment. It is also used for kinds without that field.
-const PROGRESS_DEADLINE: SignedDuration = SignedDuration::from_secs(600);
 
 /// The upper limit for `progressDeadlineSeconds`. The value 2147483647 means no deadline, but a stuck rollout must not
 /// block scaling forever (R18).
@@ -253,7 +250,7 @@ fn stuck_from(data: &Value) -> Option<Timestamp> {
 fn progress_deadline(data: &Value) -> SignedDuration {
     let seconds = data.pointer("/spec/progressDeadlineSeconds").and_then(Value::as_i64);
     seconds
-        .map_or(PROGRESS_DEADLINE, SignedDuration::from_secs)
+        .map_or(Startup::PROGRESS_DEADLINE, SignedDuration::from_secs)
         .min(LONGEST_DEADLINE)
 }
 
@@ -302,7 +299,7 @@ pub(crate) fn with_default_deadline(rollout: Rollout, last_progress_at: Timestam
         } => Rollout::Updating {
             updated,
             replicas,
-            until: last_progress_at.checked_add(PROGRESS_DEADLINE).ok(),
+            until: last_progress_at.checked_add(Startup::PROGRESS_DEADLINE).ok(),
         },
         Rollout::Updating { .. } | Rollout::GenerationLags => rollout,
     }

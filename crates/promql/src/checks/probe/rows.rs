@@ -91,7 +91,7 @@ impl<'a> Row<'a> {
         age.round(jiff::Unit::Millisecond).map_err(|_| malformed())
     }
 
-    fn count(&self) -> Result<u64, Failure> {
+    pub(crate) fn count(&self) -> Result<u64, Failure> {
         format!("{:.0}", self.number).parse().map_err(|_| malformed())
     }
 }

@@ -3,10 +3,20 @@
 use autoscaler_core::FailureClass;
 
 use super::*;
+use crate::checks::jobs::{current_jobs_text, other_jobs_text};
 use crate::checks::{HISTORY, ProbeContext, timing};
 use crate::plan::{Adjustment, Correction, QueryPlan};
 use crate::pod_names::PodNames;
 use crate::response::{Value, parse};
+
+fn jobs(name: &str) -> Jobs {
+    Jobs {
+        names: [name.to_owned()].into(),
+        scraped: [name.to_owned()].into(),
+        matcher: any_of("job", "=~", [name].into_iter()),
+        ..Jobs::default()
+    }
+}
 
 fn with_probe<T>(query: &str, read: impl FnOnce(Probe<'_>) -> T) -> T {
     let plan = QueryPlan::new(query).unwrap();
@@ -19,6 +29,7 @@ fn with_probe<T>(query: &str, read: impl FnOnce(Probe<'_>) -> T) -> T {
         leaf: &plan.leaves[0],
         look_back: plan.look_back,
         own_pods: OwnPods::new(&context).as_ref(),
+        jobs: &jobs(&"j".repeat(MAX_SHORT_LIST_BYTES - 10)),
         group: None,
     })
 }
@@ -46,6 +57,7 @@ fn probes_of_the_readmes_query() {
         leaf,
         look_back: plan.look_back,
         own_pods: own_pods.as_ref(),
+        jobs: &jobs("web"),
         group: None,
     };
     let down = ScrapeTarget {
@@ -63,16 +75,28 @@ fn probes_of_the_readmes_query() {
         fades_rates: false,
     };
     let probes = [
+        ("jobs", current_jobs_text(leaf)),
+        (
+            "other jobs, 6 h",
+            other_jobs_text(leaf, &probe.jobs.names, HISTORY).unwrap(),
+        ),
         ("current", probe.current_text()),
         ("range", probe.range_text()),
         ("current, if a scrape target is down", probe.has_series_text(&of_down)),
         ("the same, 6 h", probe.had_series_text(&of_down, HISTORY)),
-        ("current, if the result is empty, 6 h", probe.ended_text(HISTORY)),
+        ("current, if the jobs are large", probe.down_text()),
         ("past_pods, 6 h", probe.past_pods_text(HISTORY).unwrap()),
         ("scrapes", probe.scrapes_text().unwrap()),
         ("scrapes, 6 h", probe.known_scrapes_text(HISTORY).unwrap()),
         ("last_sample, 6 h", probe.last_sample_text(&down, HISTORY)),
         ("resumed", probe.resumed_text().unwrap()),
+        (
+            "before resumed and is_steady, if the jobs are large",
+            probe.targets_text(),
+        ),
+        ("is_replaced, in two parts", probe.replaced_text(2).unwrap()),
+        ("may_be_own, 6 h", probe.maybe_own_text(HISTORY).unwrap()),
+        ("new_suppliers", probe.new_suppliers_text()),
         ("is_steady", probe.steady_text()),
         ("series_with_rate", probe.with_rate_text().unwrap()),
         ("without_rate", probe.without_rate_text().unwrap()),
@@ -113,7 +137,8 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
     with_probe(&query, |probe| {
         let list = ["x".repeat(MAX_LIST_BYTES)];
         for text in [
-            probe.current_text() + &probe.ended_text(HISTORY),
+            probe.current_text() + &other_jobs_text(probe.leaf, &probe.jobs.names, HISTORY).unwrap(),
+            probe.replaced_text(10).unwrap(),
             probe.range_text(),
             probe.steady_text(),
             probe.resumed_text().unwrap(),
