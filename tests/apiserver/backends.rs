@@ -48,6 +48,10 @@ const NO_LOW_RATE: Exception = (
     "its `rate` is correct even if the range is not full",
 );
 const ALWAYS_MARKERS: Exception = (&[VictoriaMetrics], "its scraper always writes staleness markers");
+const NO_TYPES: Exception = (
+    &[RemoteWrite, VictoriaMetrics],
+    "only Prometheus adds the label, and not to samples from remote write 1.0",
+);
 const BEHIND_ADAPTER: Exception = (
     &[RemoteWrite, Otlp, VictoriaMetrics, Thanos],
     "the operator sees only the adapter, so one backend is enough",
@@ -73,6 +77,10 @@ macro_rules! situations {
 const SITUATIONS: &[Situation] = situations![
     adapter::pasted_hpa | BEHIND_ADAPTER,
     lost::all_pods_are_unready,
+    lost::unready_pods_have_the_label_of_otlp,
+    lost::unready_pods_have_an_older_label,
+    lost::unready_pods_supply_an_unprobed_query,
+    healthy::series_have_a_type_label | NO_TYPES,
     lost::offset_follows_a_scale_down_per_pod,
     healthy::failed_pod_stays_a_target_per_pod,
     healthy::utf8_names_per_pod,
@@ -107,6 +115,7 @@ const SITUATIONS: &[Situation] = situations![
     healthy::nan_counts_as_zero | NO_NAN,
     healthy::recording_rule | NO_RULES,
     healthy::subquery,
+    healthy::unready_pods_do_not_supply_the_series,
     zero::infinity_is_work,
     zero::exporter_of_an_empty_queue_is_replaced | NO_UP,
     zero::or_vector_zero | NO_UP,

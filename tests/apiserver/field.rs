@@ -82,3 +82,10 @@ async fn r25_an_infinite_metric_value_keeps_the_target_awake() {
 async fn r2_unready_pods_that_are_still_scraped_keep_their_replicas_across_restarts_of_the_operator() {
     lost::all_pods_are_unready(Scrape).await;
 }
+
+/// <https://github.com/prometheus/prometheus/issues/18635>
+#[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn r1_probes_work_with_type_and_unit_labels() {
+    healthy::series_have_a_type_label(Scrape).await;
+}

@@ -1,11 +1,12 @@
 //! The load that the operator puts on a real Prometheus, and how namespaces share it. `make source-numbers` prints the
 //! figures, and also runs the tests that take minutes.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_testkit::fault_proxy::Fault;
+use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
 use autoscaler_testkit::http::{answer, pooled_client};
-use autoscaler_testkit::prometheus::PrometheusOptions;
+use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -21,8 +22,8 @@ fn metric(query: &str) -> Value {
 }
 
 /// Returns the number of samples that all queries have read, by Prometheus' own count.
-async fn samples_read(env: &TestEnv) -> f64 {
-    let request = pooled_client().get(format!("{}/metrics", env.prometheus.url()));
+async fn samples_read(prometheus: &Prometheus) -> f64 {
+    let request = pooled_client().get(format!("{}/metrics", prometheus.url()));
     let text = answer(request).await.unwrap();
     let mut lines = text.lines();
     let count = lines.find_map(|line| line.strip_prefix("prometheus_engine_query_samples_total "));
@@ -81,9 +82,9 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
 ) {
     let env = TestEnv::with_prometheus("probe-cost", with_ten_pods(last, others_down)).await;
     env.workload("StatefulSet", "web", 10).await;
-    let before = samples_read(&env).await;
+    let before = samples_read(&env.prometheus).await;
     env.prometheus.value(query).await.unwrap();
-    let of_query = samples_read(&env).await - before;
+    let of_query = samples_read(&env.prometheus).await - before;
 
     let operator = env.operator().await;
     let window = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
@@ -95,7 +96,7 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
     eventually("a window of evaluations", DEADLINE, || async { sent() > 20 }).await;
     drop(operator);
     let evaluations = f64::from(u32::try_from(sent()).unwrap());
-    let of_probes = (samples_read(&env).await - before - of_query) / evaluations - of_query;
+    let of_probes = (samples_read(&env.prometheus).await - before - of_query) / evaluations - of_query;
     let factor = of_probes / of_query;
     println!(
         "{query}, {last:?}, {others_down} others down: the query reads {of_query} samples, its probes {of_probes:.0}: {factor:.1} times"
@@ -105,6 +106,84 @@ async fn r1_probes_read_a_small_multiple_of_the_querys_samples_while_a_scale_dow
     assert_eq!(status.current_metrics[0].reading, "Fresh");
     let summary = status.summary.unwrap();
     assert_eq!(summary.contains("scrape"), last == Pod::DownForAnHour, "{summary}");
+}
+
+const WORKLOADS: u32 = 50;
+
+/// Backfills fifty workloads of ten pods with the load of four, beside other healthy scrape targets. With `one_job`, a
+/// single job scrapes all of them. With `one_down`, one pod of each workload has been down for five minutes.
+fn with_fifty_workloads(others: u32, one_job: bool, one_down: bool) -> PrometheusOptions {
+    let job = |own: &str| if one_job { "pods".to_owned() } else { own.to_owned() };
+    let (age, outage) = (HOUR / 4, Duration::from_mins(5));
+    let mut options = PrometheusOptions::default();
+    for other in 0..others {
+        let up = format!(r#"up{{job="{}",instance="other-{other}:80"}}"#, job("other"));
+        options = options.with_history(up, age, Duration::from_mins(4), |_| 1.0);
+    }
+    for (workload, ordinal) in (0..WORKLOADS).flat_map(|workload| (0..10).map(move |ordinal| (workload, ordinal))) {
+        let (app, is_down) = (format!("web{workload}"), one_down && ordinal == 9);
+        let labels = format!(
+            r#"job="{}",instance="{app}-{ordinal}:80",app="{app}",pod="{app}-{ordinal}""#,
+            job(&app)
+        );
+        let is_up = move |since| f64::from(!is_down || since + outage <= age);
+        options = options.with_history(format!("up{{{labels}}}"), age, SCRAPE, is_up);
+        let (series, requests) = (format!("http_requests_total{{{labels}}}"), |age: Duration| {
+            380.0 * age.as_secs_f64()
+        });
+        options = if is_down {
+            options.with_history_until(series, (age, outage), SCRAPE, requests)
+        } else {
+            options.with_history(series, age, SCRAPE, requests)
+        };
+    }
+    options
+}
+
+/// Starts an operator on such a Prometheus, and returns the samples that each of its first evaluations has read.
+async fn samples_of_an_evaluation(env: &mut TestEnv, options: PrometheusOptions) -> f64 {
+    let prometheus = Prometheus::start(options).await.unwrap();
+    env.proxy = Arc::new(FaultProxy::start(prometheus.address()));
+    env.source = Some(env.proxy.url());
+    let operator = env.operator().await;
+    let evaluations = || {
+        let queries = env.proxy.queries().into_iter();
+        u32::try_from(queries.filter(|query| query.starts_with("sum(rate(")).count()).unwrap()
+    };
+    eventually_slowly("four evaluations", DEADLINE, || async {
+        evaluations() >= WORKLOADS * 4
+    })
+    .await;
+    env.wait_summary_mentions("web0", &["stabilization window"]).await;
+    operator.process.terminate(DEADLINE).await.unwrap();
+    samples_read(&prometheus).await / f64::from(evaluations())
+}
+
+#[tokio::test]
+#[ignore = "takes 8 minutes: make source-numbers"]
+async fn time_of_fifty_waiting_autoscalers_beside_many_other_scrape_targets() {
+    let mut env = TestEnv::new("many-targets").await;
+    for workload in 0..WORKLOADS {
+        env.create_workload("StatefulSet", &format!("web{workload}"), 10).await;
+    }
+    for app in (0..WORKLOADS).map(|workload| format!("web{workload}")) {
+        env.wait_replicas("StatefulSet", &app, 10).await;
+        let metrics = [metric(&format!(r#"sum(rate(http_requests_total{{app="{app}"}}[2m]))"#))];
+        let window = json!({"scaleDown": {"stabilizationWindowSeconds": 3600}});
+        let fields = json!({"metrics": metrics, "behavior": window, "intervalSeconds": 15});
+        env.create(&env.beta("StatefulSet", &app, fields)).await;
+    }
+    let mut factors = Vec::new();
+    for (one_job, one_down) in [(false, false), (false, true), (true, false)] {
+        let alone = samples_of_an_evaluation(&mut env, with_fifty_workloads(0, one_job, one_down)).await;
+        let beside = samples_of_an_evaluation(&mut env, with_fifty_workloads(20_000, one_job, one_down)).await;
+        let factor = beside / alone;
+        println!(
+            "one job: {one_job}, one pod down: {one_down}: an evaluation reads {alone:.0} samples, and {beside:.0} beside 20,000 other scrape targets: {factor:.2} times"
+        );
+        factors.push(factor);
+    }
+    assert!(factors.iter().all(|factor| *factor <= 3.0), "{factors:?}");
 }
 
 /// A missing result is probed at every evaluation, even if the replica count is steady.
@@ -123,7 +202,7 @@ async fn r4_missing_result_reads_the_last_six_hours_only_once_in_five_minutes() 
         let queries = env.proxy.queries();
         queries
             .iter()
-            .filter(|query| query.contains("lacks_up") && query.contains(range))
+            .filter(|query| query.contains("\"jobs\"") && query.contains(range))
             .count()
     };
     eventually("five probes", DEADLINE, || async { reading("[600s]") >= 5 }).await;

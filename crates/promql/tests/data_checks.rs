@@ -6,11 +6,13 @@ mod common;
 
 use std::time::Duration;
 
-use autoscaler_core::{Cause, Evidence, Reading, Replicas, Seconds, WhenMissing, WhenNan};
-use autoscaler_promql::{Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_core::{Cause, Evidence, History, Reading, Replicas, Seconds, WhenMissing, WhenNan};
+use autoscaler_promql::{
+    Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, ReadinessLoss, SourceConfig,
+};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use common::{checked, context, deadline, outcome};
 
@@ -448,11 +450,7 @@ async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
         );
     }
     let look_back = jiff::SignedDuration::from_mins(5);
-    for ready in [2, 1].map(Replicas::new) {
-        context
-            .readiness_loss
-            .observe(ready, Replicas::new(2), look_back, Timestamp::now());
-    }
+    context.readiness_loss = ReadinessLoss::resume(Some("2 1"), None, &mut History::default(), Timestamp::now());
     source.both_are("Fresh UnreadyReplicas", &context).await;
     let foreign = ProbeContext {
         pod_names: Some(PodNames::for_stateful_set("worker")),
@@ -587,4 +585,111 @@ async fn r25_wake_check_rejects_only_queries_that_evidently_cannot_wake_the_targ
             .await;
         assert!(format!("{found:?}").contains(expected), "{query}: {found:?}");
     }
+}
+
+/// Returns the context of ten replicas, of which `unready` have been for `minutes`.
+fn with_unready(name: &str, unready: u32, minutes: i64) -> ProbeContext {
+    let (stored, now) = (format!("10 {unready}"), Timestamp::now());
+    let since = now - SignedDuration::from_mins(minutes);
+    let mut context = context(name, 10);
+    context.workload.ready = Replicas::new(2);
+    context.readiness_loss = ReadinessLoss::resume(Some(&stored), Some(since), &mut History::default(), now);
+    context
+}
+
+#[tokio::test]
+async fn r2_unready_replicas_are_stuck_after_two_minutes_unless_new_pods_replace_them() {
+    let source = two_pods().pod("web-2", (1, NOW)).start().await;
+    for (unready, minutes, expected) in [
+        (2, 1, "UnreadyReplicas"),
+        (2, 3, "StuckReplicas"),
+        (1, 3, "UnreadyReplicas"),
+    ] {
+        let checked = source.check("sum(load)", &with_unready("web", unready, minutes)).await;
+        assert_eq!(
+            outcome(&checked),
+            format!("Fresh {expected}"),
+            "{unready} for {minutes} minutes"
+        );
+    }
+}
+
+#[tokio::test]
+async fn r2_unready_replicas_lock_unless_the_series_name_other_pods() {
+    let cases = [
+        ("otlp", r#"{k8s_pod_name="web-0"}"#, true),
+        ("older", r#"{kubernetes_pod_name="web-0"}"#, true),
+        ("collected", r#"{pod="collector-0",k8s_pod_name="web-0"}"#, true),
+        ("unnamed", r#"{job="rules"}"#, true),
+        ("foreign", r#"{pod="ingress-0"}"#, false),
+        ("foreign_otlp", r#"{k8s_pod_name="ingress-0"}"#, false),
+    ];
+    let mut store = Store::default();
+    for (name, labels, _) in cases {
+        store = store.gauge(&format!("{name}{labels}"), (LONG_AGO, NOW), 1.0);
+    }
+    let source = store.start().await;
+    let context = with_unready("web", 8, 0);
+    for (name, _, locks) in cases {
+        let checked = source.check(&format!("sum({name})"), &context).await;
+        assert_eq!(
+            outcome(&checked) == "Fresh UnreadyReplicas",
+            locks,
+            "{name}: {checked:?}"
+        );
+    }
+    for (query, expected) in [
+        (r#"sum({__name__=~"foreign|otlp"})"#, "Fresh UnreadyReplicas"),
+        ("vector(1)", "Fresh"),
+    ] {
+        assert_eq!(outcome(&source.check(query, &context).await), expected, "{query}");
+    }
+}
+
+#[tokio::test]
+async fn r2_old_and_new_pods_fill_a_range_together_unless_there_is_a_gap() {
+    let rolled = |name: &str, begun| {
+        let (old, new) = (format!("{name}-0"), format!("{name}-1"));
+        move |store: Store| store.pod(&old, (60, 7)).pod(&new, (begun, NOW))
+    };
+    let source = rolled("gap", 3)(rolled("web", 8)(Store::default())).start().await;
+    for (name, expected) in [("web", "Fresh"), ("gap", "Partial RangeNotFull")] {
+        let query = format!(r#"sum(rate(requests{{job="{name}"}}[15m]))"#);
+        assert_eq!(outcome(&source.check(&query, &context(name, 1)).await), expected);
+    }
+}
+
+#[tokio::test]
+async fn r2_scrape_target_that_is_down_is_found_in_a_large_job_and_in_a_job_without_current_series() {
+    let mut large = two_pods().failed("web-2", (LONG_AGO, 8));
+    for other in 10..300 {
+        large = large.up(&format!("web-{other}"), (2, NOW), true);
+    }
+    for store in [large, two_pods().failed("other-0", (100, 90))] {
+        let source = store.start().await;
+        source.both_are("Partial TargetDown", &context("worker", 2)).await;
+    }
+}
+
+/// The list of a selector's jobs is reused for minutes, so it lacks this one.
+#[tokio::test]
+async fn r1_scrape_target_that_is_down_is_found_in_a_job_that_has_just_begun() {
+    let server = Server::start(PrometheusOptions::default()).await.unwrap();
+    let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+    let scrape = |job| {
+        let exporter = Exporter::start();
+        exporter.set("load", 1.0);
+        server.add_target(job, exporter.address(), &[]).unwrap();
+        exporter
+    };
+    let (query, context) = (PlannedQuery::new("sum(load)", None), context("web", 1));
+    let _first = scrape("first");
+    server.wait_for("count(load)", |series| series > 0.0).await;
+    assert_eq!(outcome(&checked(&client, &query, &context).await), "Fresh");
+
+    let second = scrape("second");
+    server.wait_for("count(load)", |series| series > 1.0).await;
+    second.fail(true);
+    server.wait_for("count(load)", |series| series < 2.0).await;
+    assert_eq!(outcome(&checked(&client, &query, &context).await), "Partial TargetDown");
 }

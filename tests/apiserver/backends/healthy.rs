@@ -6,6 +6,7 @@ use autoscaler_testkit::exporter::Exporter;
 use serde_json::{Value, json};
 use tokio::time::{Instant, interval_at};
 
+use super::feed::Instance;
 use super::pods::Share;
 use super::store::{Backend, RECORDED};
 use super::workload::{QUEUE, QUEUE_LENGTH, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
@@ -280,4 +281,37 @@ pub(crate) async fn utf8_names_per_pod(backend: Backend) {
     web.scales_to(2).await;
     web.set_load(HIGHER);
     web.scales_to(3).await;
+}
+
+/// The unready pods do not supply the series, which name another pod in a label of OTLP.
+pub(super) async fn unready_pods_do_not_supply_the_series(backend: Backend) {
+    let web = Workload::start(backend, Setup::workers(6)).await;
+    let broker = Instance::new(
+        "broker",
+        &[("namespace", &web.env.namespace), ("k8s_pod_name", "broker-0")],
+    );
+    broker.set(QUEUE, 290.0);
+    web.monitor(&broker).await;
+    web.autoscale(1, metric(QUEUE_LENGTH)).await;
+    web.wait_reading("Fresh").await;
+    for pod in web.pods() {
+        web.set_pod_status(&pod.name, "Running", false).await;
+    }
+    web.wait_ready_replicas(0).await;
+    broker.set(QUEUE, LOW);
+    web.scales_to(2).await;
+}
+
+/// With this feature, a series has the label `__type__`, but a function's result for it does not.
+pub(crate) async fn series_have_a_type_label(backend: Backend) {
+    let setup = Setup {
+        store_flag: Some("--enable-feature=type-and-unit-labels"),
+        has_history: false,
+        ..Setup::serving(LOW)
+    };
+    let web = Workload::start(backend, setup).await;
+    let typed = r#"count(http_server_requests_seconds_count{__type__="counter"})"#;
+    web.wait_result(typed, |series| series >= Some(6.0)).await;
+    web.autoscale(1, metric(REQUEST_RATE)).await;
+    follows(&web, |load| web.set_load(load)).await;
 }

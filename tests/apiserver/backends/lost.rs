@@ -15,7 +15,6 @@ const HIGH: f64 = 310.0;
 const MOST: f64 = 220.0;
 /// A load that needs 2 replicas.
 const LOW: f64 = 90.0;
-const BLOCKED: &str = "ScaleDownBlockedByMetric";
 /// A delay that makes every backend use a sender, whose connection can be cut.
 const PUSHED: Duration = Duration::from_secs(1);
 
@@ -51,7 +50,7 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     // The measured load needs 1 replica, and the two unscraped pods add 2.
     web.set_load(60.0);
     web.scales_to(3).await;
-    web.wait_reason("ScaleDownLimitedByMetric", "").await;
+    web.wait_limit("stops at 3").await;
     web.holds().await;
     for pod in lost {
         pod.instance.fail(false);
@@ -79,7 +78,7 @@ pub(crate) async fn saturated_pods_report_only_a_lost_backend(backend: Backend) 
         pod.instance.remove(ACTIVE);
     }
     web.wait_result(query, is_below(100.0)).await;
-    web.wait_reason("ScaleDownLimitedByMetric", "phpfpm_up").await;
+    web.wait_limit("phpfpm_up").await;
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
@@ -106,7 +105,7 @@ pub(super) async fn only_the_sidecar_of_a_pod_is_scraped(backend: Backend) {
     autoscale(&web, REQUEST_RATE).await;
     web.set_load(LOW);
     web.scales_to(3).await;
-    web.wait_reason("ScaleDownLimitedByMetric", "").await;
+    web.wait_limit("stops at 3").await;
     web.holds().await;
     web.delete_pod(&pods[1].name).await;
     web.scales_to(2).await;
@@ -123,7 +122,7 @@ pub(super) async fn own_pod_is_not_scraped_with_a_value_target(backend: Backend)
     let lost = &web.pods()[0].instance;
     lost.fail(true);
     web.set_load(30.0);
-    web.wait_reason(BLOCKED, "").await;
+    web.wait_limit("blocks scaling down").await;
     web.wait_result(REQUEST_RATE, is_below(30.0)).await;
     web.holds().await;
     lost.fail(false);
@@ -158,7 +157,7 @@ pub(super) async fn foreign_target_is_down(backend: Backend) {
     web.feed.add(&new);
     autoscale(&web, QUEUE_LENGTH).await;
     new.fail(true);
-    web.wait_reason(BLOCKED, &new.address().to_string()).await;
+    web.wait_limit(&new.address().to_string()).await;
     web.wait_reading("Partial").await;
     // Two holds together last longer than the lookback.
     web.holds().await;
@@ -219,10 +218,10 @@ async fn leave_a_join(backend: Backend, target: Value) -> (Workload, Instant) {
     (web, began)
 }
 
-/// The hold ends after one lookback, and each unready pod then counts as one replica.
+/// The hold ends after one lookback, and the lock for unready replicas then applies.
 pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
     let (web, _) = leave_a_join(backend, json!({"averageValue": 50})).await;
-    web.wait_reason("ScaleDownLimitedByMetric", "turned unready").await;
+    web.wait_limit("turned unready").await;
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
@@ -249,7 +248,7 @@ pub(crate) async fn all_pods_are_unready(backend: Backend) {
     };
     let web = web.restart_operator(async |web| set_ready(web, false).await).await;
     web.wait_result(REQUEST_RATE, is_below(1.0)).await;
-    web.wait_reason("ScaleDownLimitedByMetric", "turned unready").await;
+    web.wait_limit("turned unready").await;
     web.holds().await;
     let web = web.restart_operator(async |_| {}).await;
     web.holds().await;
@@ -261,6 +260,54 @@ pub(crate) async fn all_pods_are_unready(backend: Backend) {
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
+}
+
+const CONNECTIONS: &str = r#"sum(open_connections{namespace="shop"})"#;
+
+/// Eight of ten pods turn unready and lose their connections. The series name the pod in `label`.
+async fn eight_turn_unready(backend: Backend, label: &'static str, query: &str) {
+    let setup = Setup {
+        replicas: 10,
+        export: |pod, share| pod.set("open_connections", share.even()),
+        labels: ["namespace", label],
+        ..Setup::serving(480.0)
+    };
+    let web = start(backend, setup).await;
+    web.wait_result(query, |load| load > Some(470.0)).await;
+    web.autoscale(2, metric(query)).await;
+    web.wait_reading("Fresh").await;
+    let unready = &web.pods()[..8];
+    for pod in unready {
+        web.set_pod_status(&pod.name, "Running", false).await;
+    }
+    web.wait_ready_replicas(2).await;
+    for pod in unready {
+        pod.instance.set("open_connections", 0.0);
+    }
+    web.wait_result(query, is_below(100.0)).await;
+    web.wait_limit("8 of the target's pods turned unready").await;
+    web.holds().await;
+    web.set_load(LOW);
+    for pod in unready {
+        web.set_pod_status(&pod.name, "Running", true).await;
+    }
+    web.scales_to(2).await;
+}
+
+pub(super) async fn unready_pods_have_the_label_of_otlp(backend: Backend) {
+    eight_turn_unready(backend, "k8s_pod_name", CONNECTIONS).await;
+}
+
+pub(super) async fn unready_pods_have_an_older_label(backend: Backend) {
+    eight_turn_unready(backend, "kubernetes_pod_name", CONNECTIONS).await;
+}
+
+pub(super) async fn unready_pods_supply_an_unprobed_query(backend: Backend) {
+    let query = match backend {
+        Backend::VictoriaMetrics => format!("{CONNECTIONS} default 0"),
+        _ => r#"sum({__name__=~"open_connections|open_streams",namespace="shop"})"#.to_owned(),
+    };
+    eight_turn_unready(backend, "pod", &query).await;
 }
 
 /// Returns the request rate as a `perPod` metric. `offset` follows the range.

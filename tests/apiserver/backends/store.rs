@@ -70,15 +70,15 @@ pub(super) struct Store {
 }
 
 impl Store {
-    /// Starts the servers. Prometheus records the expression `rule` as [`RECORDED`].
-    pub(super) async fn start(backend: Backend, rule: Option<&str>, directory: &Path) -> Self {
+    /// Starts the servers. Prometheus records the expression `rule` as [`RECORDED`], and gets `flag`.
+    pub(super) async fn start(backend: Backend, rule: Option<&str>, flag: Option<&str>, directory: &Path) -> Self {
         let servers = match backend {
             Backend::VictoriaMetrics => Servers::VictoriaMetrics(VictoriaMetrics::start().await.unwrap()),
             Backend::Scrape | Backend::RemoteWrite | Backend::Otlp => {
-                Servers::Prometheus(prometheus(rule, directory).await, None)
+                Servers::Prometheus(prometheus(rule, flag, directory).await, None)
             }
             Backend::Thanos => {
-                let prometheus = prometheus(rule, directory).await;
+                let prometheus = prometheus(rule, flag, directory).await;
                 let thanos = Thanos::start(&prometheus, directory).await.unwrap();
                 Servers::Prometheus(prometheus, Some(Box::new(thanos)))
             }
@@ -129,16 +129,19 @@ impl Store {
     }
 }
 
-async fn prometheus(rule: Option<&str>, directory: &Path) -> Prometheus {
+async fn prometheus(rule: Option<&str>, flag: Option<&str>, directory: &Path) -> Prometheus {
     let otlp = json!({
         "translation_strategy": "NoTranslation",
-        "promote_resource_attributes": ["namespace", "pod", "k8s.namespace.name", "k8s.pod.name"],
+        "promote_resource_attributes": ["namespace", "pod", "k8s.namespace.name", "k8s.pod.name", "k8s_pod_name", "kubernetes_pod_name"],
     });
     let mut options = PrometheusOptions::default()
         .with_arg("--web.enable-remote-write-receiver")
         .with_arg("--web.enable-otlp-receiver")
         .with_section("otlp", otlp)
         .with_section("global", json!({"external_labels": {"prometheus": "main"}}));
+    if let Some(flag) = flag {
+        options = options.with_arg(flag);
+    }
     if let Some(expression) = rule {
         let file = directory.join("rules.yaml");
         let groups = json!({"groups": [{"name": "load", "rules": [{"record": RECORDED, "expr": expression}]}]});

@@ -47,6 +47,8 @@ pub(super) struct Setup {
     pub(super) has_history: bool,
     /// The minimum delay of all samples.
     pub(super) delay: Duration,
+    /// A further flag of Prometheus.
+    pub(super) store_flag: Option<&'static str>,
     /// The expression of a recording rule.
     pub(super) rule: Option<&'static str>,
     /// The stabilization window for scaling down, in seconds.
@@ -67,6 +69,7 @@ impl Setup {
             labels: ["namespace", "pod"],
             has_history: true,
             delay: Duration::ZERO,
+            store_flag: None,
             rule: None,
             window: RANGE,
             interval: 2,
@@ -130,7 +133,7 @@ impl Workload {
         };
         let mut env = Box::pin(TestEnv::on(plane, "backend")).await;
         env.create_workload("Deployment", "web", setup.replicas).await;
-        let store = Box::pin(Store::start(backend, setup.rule, &env.directory)).await;
+        let store = Box::pin(Store::start(backend, setup.rule, setup.store_flag, &env.directory)).await;
         env.proxy = Arc::new(FaultProxy::start(store.query_address()));
         env.source = Some(env.proxy.url());
         let flag = backend.parameter();
@@ -238,6 +241,15 @@ impl Workload {
         pods.patch_status(name, &PatchParams::default(), &patch).await.unwrap();
     }
 
+    /// Waits until the Deployment reports this many Ready replicas.
+    pub(super) async fn wait_ready_replicas(&self, ready: i32) {
+        eventually_slowly("the Ready replicas", DEADLINE, || async {
+            let deployment = self.api::<Deployment>().get("web").await.unwrap();
+            deployment.status.unwrap().ready_replicas.unwrap_or_default() == ready
+        })
+        .await;
+    }
+
     /// Makes a scale-down remove other pods before this one.
     pub(super) async fn keep_pod(&self, name: &str) {
         let annotations = json!({"controller.kubernetes.io/pod-deletion-cost": "1"});
@@ -330,6 +342,21 @@ impl Workload {
         };
         self.wait_status(&format!("the reason {reason} with {part:?}"), fits)
             .await;
+    }
+
+    /// Waits until a data check limits the scale-down with a message that contains `part`. Its reason depends on how
+    /// long that takes.
+    pub(super) async fn wait_limit(&self, part: &str) {
+        let reasons = [
+            "AwaitingSamples",
+            "ScaleDownLimitedByMetric",
+            "ScaleDownBlockedByMetric",
+        ];
+        let fits = |status: &MetricAutoscalerStatus| {
+            let mut conditions = status.conditions.iter();
+            conditions.any(|it| reasons.contains(&it.reason.as_str()) && it.message.contains(part))
+        };
+        self.wait_status(&format!("a limit with {part:?}"), fits).await;
     }
 
     /// Waits until the summary contains `part`.

@@ -110,7 +110,7 @@ async fn assert_counted_as_zero(workload: &SteadyWorkload, class: &str) {
 #[ignore = "slow: make test-extended"]
 async fn r4_empty_result_is_not_read_as_zero_if_the_source_has_no_up_series() {
     let nothing = json!({"status": "success", "data": {"resultType": "vector", "result": []}});
-    let has_up = |query: &str| query.contains("count(up)");
+    let has_up = |query: &str| query.contains("count(up");
 
     let (workload, _operator) = begin_with_zero("nan-zero", Duration::from_secs(1), "whenNaN").await;
     let _without_up = workload.inject_where(has_up, Fault::Answer(nothing.clone()));

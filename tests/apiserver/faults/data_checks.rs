@@ -57,11 +57,18 @@ async fn r2_unscraped_pods_count_as_loaded_replicas_across_a_restart() {
     env.create(&env.beta("StatefulSet", "web", fields)).await;
     let operator = env.operator().await;
 
+    // The scale-down stops at 3 replicas because 2 pods are not scraped. That is a fault only after two minutes.
+    env.wait_summary_mentions("web", &["3", "2", "busy"]).await;
+    let operator = env
+        .restart_with_status(operator, "web", |status| {
+            let since = status.current_metrics[0].since.as_mut().unwrap();
+            since.0 -= jiff::SignedDuration::from_mins(2);
+        })
+        .await;
     let message = env
         .wait_condition("web", "ScalingLimited", "True", "ScaleDownLimitedByMetric")
         .await;
-    // The scale-down stops at 3 replicas because 2 pods are not scraped.
-    assert_mentions(&message, &["3", "2", "busy", "dataChecks"]);
+    assert_mentions(&message, &["3", "2", "busy"]);
     let since = env.status("web").await.current_metrics[0].since.clone();
     assert!(since.is_some());
     env.crash(operator).await;

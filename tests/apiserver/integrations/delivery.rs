@@ -4,15 +4,19 @@ use std::time::Duration;
 
 use acceptance::docs::{marked, spec_of};
 use autoscaler_testkit::delivery::{argo_rollouts, flagger};
+use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::{counts_until, on_own_plane};
 use crate::brokers;
-use crate::test_env::{TestEnv, assert_mentions};
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_mentions};
 
 /// The series that the recipes read. A replica serves 50.
 const REQUESTS: &str = "requests_in_flight";
+
+const ROLLOUT_RULE: &str =
+    "{apiGroups: [argoproj.io], resources: [rollouts, rollouts/scale], verbs: [get, list, watch, patch]}";
 
 async fn wait_phase(env: &TestEnv, kind: &str, phase: &str) {
     eventually(&format!("the {kind} is {phase}"), Duration::from_mins(3), || async {
@@ -98,8 +102,7 @@ async fn wait_split(env: &TestEnv, expected: &str) {
 async fn argo_rollout_follows_its_load_through_a_canary_release() {
     let env = on_own_plane("argo").await;
     let _argo = argo_rollouts(env.plane).await.unwrap();
-    let rule = "{apiGroups: [argoproj.io], resources: [rollouts, rollouts/scale], verbs: [get, list, watch, patch]}";
-    brokers::grant(&env, &[rule]).await;
+    brokers::grant(&env, &[ROLLOUT_RULE]).await;
     let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 1)).unwrap();
     let spec = json!({"replicas": null, "strategy": {"canary": {"steps": [{"setWeight": 25}, {"pause": {}}]}}});
     json_patch::merge(
@@ -136,4 +139,98 @@ async fn argo_rollout_follows_its_load_through_a_canary_release() {
     wait_phase(&env, "Rollout", "Healthy").await;
     wait_split(&env, "8").await;
     assert_eq!(counts_until(&env, "web", 8).await, "1 4 8 12 8");
+}
+
+/// A Rollout of ten pods, each of which is scraped, under the autoscaler of the guide without its window.
+struct TenPods {
+    env: TestEnv,
+    pods: Vec<(String, Exporter)>,
+    operator: Operator,
+}
+
+impl TenPods {
+    async fn start(beside: &TestEnv, name: &str) -> Self {
+        let env = TestEnv::on(beside.plane, name).await;
+        brokers::grant(&env, &[ROLLOUT_RULE]).await;
+        let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 10)).unwrap();
+        let patch =
+            json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "spec": {"strategy": {"canary": {}}}});
+        json_patch::merge(&mut rollout, &patch);
+        env.create(&rollout.to_string()).await;
+        wait_ready_replicas(&env, "10").await;
+        let names = env
+            .typed("get pods -o jsonpath={.items[*].metadata.name}", "")
+            .await
+            .unwrap();
+        let mut pods = Vec::new();
+        for pod in names.split(' ') {
+            let (exporter, labels) = (Exporter::start(), [("namespace", env.namespace.as_str()), ("pod", pod)]);
+            exporter.set(REQUESTS, 48.0);
+            env.prometheus.add_target(name, exporter.address(), &labels).unwrap();
+            pods.push((pod.to_owned(), exporter));
+        }
+        let total = format!("sum({REQUESTS}{{namespace='{}'}})", env.namespace);
+        env.prometheus.wait_for(&total, |total| total > 470.0).await;
+        let operator = env.operator().await;
+        env.create(&env.beta("Rollout", "web", spec_of(&marked("argo-rollouts"), &env.namespace)))
+            .await;
+        env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+        Self { env, pods, operator }
+    }
+
+    /// Makes the first pods unready, and waits until the Rollout and the operator have noticed.
+    async fn turn_unready(&self, count: usize, reported: &str) {
+        let status = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
+        for (pod, _) in &self.pods[..count] {
+            let command = format!("patch pod {pod} --subresource=status -p {status}");
+            self.env.typed(&command, "").await.unwrap();
+        }
+        wait_ready_replicas(&self.env, reported).await;
+        self.operator.wait_evaluations(2).await;
+    }
+}
+
+async fn wait_ready_replicas(env: &TestEnv, expected: &str) {
+    eventually(&format!("readyReplicas is {expected:?}"), DEADLINE, || async {
+        let ready = env
+            .typed("get rollout web -o jsonpath={.status.readyReplicas}", "")
+            .await?;
+        (ready == expected).then_some(()).ok_or(ready)
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn r2_outage_does_not_shrink_an_argo_rollout_and_one_crashed_pod_does_not_hold_it() {
+    let env = on_own_plane("argo-outage").await;
+    let _argo = argo_rollouts(env.plane).await.unwrap();
+    // Argo Rollouts omits `readyReplicas` when it is 0.
+    for (name, unready, reported) in [("most", 8, "2"), ("all", 10, "")] {
+        let web = TenPods::start(&env, name).await;
+        web.turn_unready(unready, reported).await;
+        for (_, exporter) in &web.pods[..unready] {
+            exporter.set(REQUESTS, 0.0);
+        }
+        let terms = [
+            "instead of",
+            "10 replicas stay",
+            &format!("{unready} of the target's pods"),
+        ];
+        web.env.wait_summary_mentions("web", &terms).await;
+        web.operator.wait_evaluations(5).await;
+        assert_eq!(counts_until(&web.env, "web", 10).await, "10");
+    }
+
+    let web = TenPods::start(&env, "crashed").await;
+    web.pods[0].1.fail(true);
+    web.turn_unready(1, "9").await;
+    for (_, exporter) in &web.pods {
+        exporter.set(REQUESTS, 10.0);
+    }
+    // As in a Deployment, the crashed pod counts as one more replica until it is removed.
+    eventually("a scale-down", DEADLINE, || async {
+        web.env.replicas("Rollout", "web").await <= 3
+    })
+    .await;
 }

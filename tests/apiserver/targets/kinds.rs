@@ -265,3 +265,39 @@ async fn replica_set_owned_by_a_deployment_is_not_scaled() {
     assert_eq!(env.status("web").await.desired_replicas, Some(5));
     assert_eq!(env.replicas("ReplicaSet", &name).await, 2);
 }
+
+/// The controller of a LeaderWorkerSet does that. The operator cannot tell the pods of such a kind by their names.
+#[tokio::test]
+async fn r2_outage_does_not_shrink_a_custom_resource_that_then_omits_its_ready_replicas() {
+    let env = TestEnv::new("omitted").await;
+    create_custom_target(&env, "Nebula").await;
+    let report = async |patch: Value| {
+        let (objects, patch) = (env.api("Nebula"), Patch::Merge(patch));
+        objects.patch("one", &PatchParams::default(), &patch).await.unwrap();
+    };
+    report(json!({"spec": {"replicas": 10}, "status": {"replicas": 10, "readyReplicas": 10}})).await;
+    env.set_load(1000.0).await;
+    let operator = env.operator().await;
+    let metric = json!({"prometheus": {"query": env.load(), "lookBackSeconds": 5}, "target": {"averageValue": 100}});
+    env.create(&env.beta("Nebula", "one", json!({"metrics": [metric]})))
+        .await;
+    env.wait_condition("one", "Ready", "True", "ValidMetricFound").await;
+
+    report(json!({"status": {"readyReplicas": null}})).await;
+    let stored = || env.typed("get mas one -o jsonpath={.status.readinessLoss}", "");
+    eventually("the loss is stored", DEADLINE, || async {
+        stored().await.unwrap() == "10 10"
+    })
+    .await;
+    env.set_load(0.0).await;
+    env.wait_summary_mentions("one", &["10 replicas stay", "turned unready"])
+        .await;
+    env.crash(operator).await;
+    let operator = env.operator().await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Nebula", "one").await, 10);
+
+    env.set_load(200.0).await;
+    report(json!({"status": {"readyReplicas": 10}})).await;
+    env.wait_wanted("Nebula", "one", 2).await;
+}

@@ -50,7 +50,8 @@ async fn r1_reading_is_marked_as_probed_if_every_selector_passes_the_checks() {
             evidence: Evidence::Probed
         }
     );
-    assert_eq!(server.seen().len(), 5);
+    // The query, and for each selector two probes of its jobs, one of its series, and one of its range.
+    assert_eq!(server.seen().len(), 9);
 }
 
 #[tokio::test]
@@ -118,7 +119,7 @@ async fn r2_failed_range_probe_makes_the_reading_partial() {
             cause: PartialCause::UnknownFill { class }
         }
     );
-    assert_eq!(server.seen().len(), 3);
+    assert_eq!(server.seen().len(), 5);
 }
 
 #[tokio::test]
@@ -146,7 +147,8 @@ async fn probe_responses_are_not_cached() {
             .await;
     }
     let probes = server.texts().iter().filter(|text| text.contains("\"probe\"")).count();
-    assert_eq!(probes, 6);
+    // Only the two probes of the jobs are reused.
+    assert_eq!(probes, 2 + 3 * 2);
 }
 
 /// Starts a server that responds to the check for `up` series with `up`, and to other queries with no series.
@@ -269,17 +271,6 @@ async fn r4_check_for_up_series_is_sent_only_when_needed_and_then_cached() {
     let kinds = texts
         .iter()
         .map(|text| if text.contains("\"probe\"") { "probe" } else { text });
-    assert_eq!(
-        kinds.collect::<Vec<_>>(),
-        [
-            "a",
-            "b",
-            "probe",
-            "probe",
-            "count(up) and count(up)",
-            "c",
-            "probe",
-            "probe"
-        ]
-    );
+    let kinds: Vec<_> = kinds.filter(|kind| *kind != "probe").collect();
+    assert_eq!(kinds, ["a", "b", "count(up) and count(up)", "c"]);
 }

@@ -93,6 +93,16 @@ fn r18_stuck_rollout_is_ignored_after_its_progress_deadline(
     assert_eq!(until, expected.map(|time| time.parse().unwrap()));
 }
 
+#[test]
+fn r18_paused_deployment_is_not_in_a_rollout() {
+    let is_in_rollout = |paused: bool| {
+        let status = json!({"observedGeneration": 2, "replicas": 5, "updatedReplicas": 2});
+        let data = json!({"spec": {"replicas": 4, "paused": paused}, "status": status});
+        view("Deployment", data).rollout.is_some()
+    };
+    assert_eq!([false, true].map(is_in_rollout), [true, false]);
+}
+
 #[rstest]
 #[case::blocked_by_a_quota(json!({"observedGeneration": 2, "replicas": 4, "updatedReplicas": 4}))]
 #[case::scaled_up_from_zero(json!({"observedGeneration": 2}))]
