@@ -201,6 +201,11 @@ impl<'a> Linter<'a> {
                 let workload = self.bases.workload(manifest);
                 for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
                     let mut own = self.check_query(&autoscaler, metric).await?;
+                    // Only the operator has data checks, and they do not matter for a query that the server rejects.
+                    let is_rejected = self.archive.is_some() && own.iter().any(|it| it.rule == Rule::RefusedQuery);
+                    if kind == KIND && !is_rejected {
+                        own.extend(query::lost_checks(metric));
+                    }
                     own.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
                     findings.extend(own.into_iter().filter_map(|it| it.locate_in_metric(manifest, metric)));
                 }

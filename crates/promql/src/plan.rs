@@ -259,6 +259,11 @@ impl PlannedQuery {
         self.0.plan.as_ref()
     }
 
+    /// Returns whether all brackets and quotes are closed. Otherwise no server accepts the query, whatever its dialect.
+    pub fn is_balanced(&self) -> bool {
+        MaskedQuery::new(self.text()).is_balanced()
+    }
+
     /// Returns the query's lookback: the user's `lookBackSeconds`, else the plan's lookback, else [`LOOKBACK_DELTA`].
     pub fn look_back(&self) -> SignedDuration {
         let planned = || self.0.plan.as_ref().ok().map(|plan| plan.look_back);

@@ -76,6 +76,26 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus 3: make test-extended"]
+async fn lint_does_not_refuse_a_query_that_only_prometheus_can_parse() {
+    let (span, step) = (Duration::from_hours(1), Duration::from_secs(15));
+    let options = PrometheusOptions::default().with_history("hits_total", span, step, |age| age.as_secs_f64());
+    let server = Prometheus::start(options).await.unwrap();
+    let metric = json!({"prometheus": {"query": "sum(rate(hits_total[5m+5m]))"}, "target": {"averageValue": 50}});
+    let manifest = autoscaler(&json!([metric])).to_string();
+    for (flags, expected) in [
+        (vec![], vec!["RefusedQuery", "UnprobedQuery"]),
+        (vec!["--prometheus", &server.url()], vec!["UnprobedQuery"]),
+    ] {
+        let command = [vec!["lint", "-o", "json", "-f", "-"], flags].concat();
+        let (code, output, errors) = mas(&command, manifest.as_bytes()).await;
+        assert_eq!(code, 0, "{output}{errors}");
+        let findings: Vec<Value> = serde_json::from_str(&output).unwrap();
+        assert_eq!(findings.iter().map(|it| &it["rule"]).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[tokio::test]
 async fn r42_lint_says_which_range_to_write() {
     let span = Duration::from_hours(1);
     let count = |age: Duration| age.as_secs_f64();

@@ -44,6 +44,7 @@ pub(crate) enum Rule {
     SumOfAverages,
     NoTimeZone,
     TargetNotFound,
+    UnprobedQuery,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -31,21 +31,41 @@ pub(super) struct Facts {
 
 /// Returns the syntax errors in the queries of `busyPods` and `maxReplicasFrom`.
 pub(super) fn limiting_query_mistakes(spec: &Spec) -> impl Iterator<Item = Mistake> {
-    spec.limiting_queries().filter_map(|(field, text)| {
-        let query = PlannedQuery::new(text, None);
-        refusal(query.plan().err()?, &format!("/spec/{field}/query"), false)
-    })
+    spec.limiting_queries()
+        .filter_map(|(field, text)| refusal(&PlannedQuery::new(text, None), &format!("/spec/{field}/query"), false))
 }
 
-fn refusal(error: &PlanError, place: &str, has_prometheus: bool) -> Option<Mistake> {
-    let message = match error {
-        _ if error.prevents_sending() => error.to_string(),
-        PlanError::NotParsed { why } if !has_prometheus => format!("this does not look like PromQL: {why}"),
-        _ => return None,
-    };
-    // Other servers have more functions than the built-in parser knows.
-    let is_guess = message.contains("unknown function");
-    Some(Mistake::new(Rule::RefusedQuery, place, message).guessed(is_guess))
+/// Reports a query that the operator does not send, or that the server may reject.
+fn refusal(query: &PlannedQuery, place: &str, has_prometheus: bool) -> Option<Mistake> {
+    let mistake = |message: String| Mistake::new(Rule::RefusedQuery, place, message);
+    match query.plan().err()? {
+        error if error.prevents_sending() => Some(mistake(error.to_string())),
+        _ if has_prometheus => None,
+        _ if !query.is_balanced() => Some(mistake("the query has an unbalanced bracket or quote".to_owned())),
+        // Prometheus 3 and VictoriaMetrics have syntax that the built-in parser lacks.
+        PlanError::NotParsed { why } => {
+            let message = format!("this may not be valid PromQL: {why}; with --prometheus, the server decides");
+            Some(mistake(message).guessed(true))
+        }
+        _ => None,
+    }
+}
+
+/// Reports a query that the operator sends, but cannot probe (R2).
+pub(super) fn lost_checks(metric: &Metric) -> Option<Mistake> {
+    let query = metric.query.as_ref()?;
+    let error = query.plan().err()?;
+    // A query without selectors has no data to lose.
+    let is_harmless = !metric.spec.is_checked() || *error == PlanError::NoSeries;
+    if is_harmless || error.is_passing() || error.prevents_sending() || !query.is_balanced() {
+        return None;
+    }
+    let message = format!(
+        "the query cannot be probed, so it loses the checks of scrapes, sample ages, ranges and double counts, the \
+         wake check and whenMissing: Zero: {error}"
+    );
+    let mistake = Mistake::new(Rule::UnprobedQuery, QUERY, message).guessed(true);
+    Some(mistake.better("plain PromQL, in which each selector names one metric".to_owned()))
 }
 
 /// Returns the mistakes in a query's text. `given` is the user's `--scrape-interval`, and `interval` the time
@@ -57,9 +77,8 @@ pub(super) fn mistakes(
     interval: SignedDuration,
 ) -> Vec<Mistake> {
     let Some(query) = &metric.query else { return Vec::new() };
-    let plan = match query.plan() {
-        Ok(plan) => plan,
-        Err(error) => return refusal(error, QUERY, facts.has_prometheus).into_iter().collect(),
+    let Ok(plan) = query.plan() else {
+        return refusal(query, QUERY, facts.has_prometheus).into_iter().collect();
     };
     let known = facts.scrape_interval.or(given);
     let range = advised_range(known, interval);

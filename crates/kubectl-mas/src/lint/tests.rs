@@ -76,7 +76,10 @@ async fn linted(text: &str) -> Vec<String> {
     "12 OrVectorZero? only if an empty result can mean lost data: sum(a)"
 )]
 #[case("sum(rate(a[5m])", "averageValue", "12 RefusedQuery -")]
-#[case("sum(range_avg(a))", "averageValue", "12 RefusedQuery? -")]
+#[case("sum(rate(a[5m)])", "averageValue", "12 RefusedQuery -")]
+#[case("sum(a))", "averageValue", "12 RefusedQuery -")]
+#[case("sum(a{b='c})", "averageValue", "12 RefusedQuery -")]
+#[case("sum({__name__=~'a|b'})", "averageValue", "12 UnprobedQuery? plain PromQL")]
 #[case(
     "sum(kafka_consumergroup_lag)",
     "value",
@@ -114,6 +117,29 @@ async fn lint_reports_the_line_the_rule_and_a_fix_for_each_mistake(
 }
 
 #[rstest]
+#[case("sum(range_avg(a))")]
+#[case("sum(rate(a_total[1m+1m]))")]
+#[case("sum(a{b=')'}) default 0")]
+#[tokio::test]
+async fn syntax_that_the_parser_lacks_is_a_warning_that_names_the_lost_checks(#[case] query: &str) {
+    let text = web(query, "averageValue");
+    let (found, _) = findings(&text).await;
+    let kinds: Vec<_> = found.iter().map(|it| (it.rule, it.severity)).collect();
+    assert_eq!(
+        kinds,
+        [Rule::RefusedQuery, Rule::UnprobedQuery].map(|rule| (rule, Severity::Warning))
+    );
+    for check in ["scrapes", "sample ages", "wake check", "whenMissing: Zero"] {
+        assert!(found[1].to_string().contains(check), "{}", found[1]);
+    }
+    assert_eq!(
+        linted(&(text + "    dataChecks: Disabled\n")).await,
+        ["12 RefusedQuery? -"]
+    );
+}
+
+#[rstest]
+#[case("vector(100)", "averageValue")]
 #[case("sum(rate(a_total[4m]))", "averageValue")]
 #[case("sum(queue_length)", "averageValue")]
 #[case("max(queue_oldest_age_seconds)", "value")]

@@ -51,6 +51,21 @@ impl<'a> MaskedQuery<'a> {
         masked
     }
 
+    /// Returns whether every string and bracket is closed, and the brackets in the right order.
+    pub(super) fn is_balanced(&self) -> bool {
+        let mut expected = Vec::new();
+        for character in self.text.chars() {
+            match character {
+                '(' => expected.push(')'),
+                '[' => expected.push(']'),
+                '{' => expected.push('}'),
+                ')' | ']' | '}' if expected.pop() != Some(character) => return false,
+                _ => {}
+            }
+        }
+        self.is_closed && expected.is_empty()
+    }
+
     /// Returns the original string for a placeholder.
     pub(super) fn literal(&self, placeholder: &str) -> Option<&'a str> {
         self.literals
