@@ -1,10 +1,11 @@
 //! The operator's request queue, when more scale changes are due than it can send at once (R28).
 
+use acceptance::docs::marked;
 use autoscaler_testkit::wait::eventually;
 use futures::future::join_all;
 
 use crate::gated::GatedEnv;
-use crate::test_env::{DEADLINE, TestEnv};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 /// The maximum number of API requests that the operator has in flight.
 const SLOTS: usize = 16;
@@ -125,4 +126,19 @@ async fn r28_only_lease_requests_get_the_leader_election_priority_level() {
     let lease = || is_on_the_level("coordination.k8s.io", "leases/metric-autoscaler");
     eventually("the lease has the level of leader election", DEADLINE, lease).await;
     assert!(!is_on_the_level("apps", "deployments/web").await);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn quota_of_the_guide_limits_the_autoscalers_of_a_namespace() {
+    let env = TestEnv::new("quota").await;
+    let command = marked("autoscaler-quota").remove(0);
+    env.shell(&command.replace("shop", &env.namespace).replace("=100", "=1"))
+        .await;
+    let manifest = |name| env.autoscaler_manifest(name, "Deployment", name, &env.default_spec(""));
+    let (first, second) = (manifest("first"), manifest("second"));
+    // The quota controller finds a new CRD within 30 s, and the API server rejects its objects until then.
+    eventually("the quota has a status", DEADLINE, || env.typed("create -f -", &first)).await;
+    let refusal = env.typed("create -f -", &second).await.unwrap_err();
+    assert_mentions(&refusal, &["exceeded quota"]);
 }

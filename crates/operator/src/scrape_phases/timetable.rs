@@ -13,6 +13,8 @@ const SPACING: Duration = Duration::from_millis(4);
 const LOOKUP_INTERVALS: u32 = 50;
 /// The number of intervals after which an unused query is dropped.
 const UNUSED_INTERVALS: u32 = 4;
+/// The number of queries that an assignment keeps. Each edit of a query leaves an unused one, for up to four hours.
+const MAX_QUERIES: usize = 50_000;
 /// The minimum time between two assignments, because each sorts all queries.
 const REASSIGN_AFTER: Duration = Duration::from_secs(2);
 
@@ -110,6 +112,13 @@ impl Timetable {
         self.assigned = Some(now);
         let is_recent = |at: Instant, query: &Query| now < at + query.interval * UNUSED_INTERVALS;
         self.queries.retain(|_, query| is_recent(query.used, query));
+        if self.queries.len() > MAX_QUERIES {
+            let mut by_use: Vec<_> = self.queries.iter().map(|(key, query)| (query.used, *key)).collect();
+            by_use.sort_unstable();
+            for (_, key) in &by_use[..by_use.len() - MAX_QUERIES] {
+                self.queries.remove(key);
+            }
+        }
         let ranked = self.queries.iter_mut().filter_map(|(key, query)| {
             let is_awake = !query.used_asleep.is_some_and(|at| is_recent(at, query));
             Some(((query.phase?.group, is_awake, *key), query))
@@ -160,6 +169,19 @@ mod tests {
             let count = times.iter().filter(|time| **time / 1_000 == second).count();
             assert!((666..=667).contains(&count), "{count} in second {second}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn r37_edited_queries_are_dropped_before_one_that_is_in_use() {
+        let mut timetable = Timetable::default();
+        for key in 0..2 * MAX_QUERIES as u64 {
+            timetable.time(key, Duration::from_hours(1), false);
+        }
+        timetable.set_may_read_low(0, true);
+        advance(INTERVAL).await;
+        timetable.time(0, Duration::from_hours(1), false);
+        assert_eq!(timetable.queries.len(), MAX_QUERIES);
+        assert!(timetable.may_read_low(0));
     }
 
     #[tokio::test(start_paused = true)]

@@ -15,9 +15,9 @@ impl RequestName {
     pub(super) fn new(method: &Method, uri: &Uri) -> Self {
         let parts: Vec<&str> = uri.path().split('/').filter(|part| !part.is_empty()).collect();
         // Paths of the metrics APIs contain metric and object names, which must not appear in labels. Use the API group
-        // as the resource name instead.
+        // as the resource name instead. Only these three groups count, because a `scaleTargetRef` can name any other.
         if let ["apis", group, _version, ..] = parts.as_slice()
-            && group.ends_with("metrics.k8s.io")
+            && ["metrics.k8s.io", "custom.metrics.k8s.io", "external.metrics.k8s.io"].contains(group)
         {
             return Self {
                 verb: verb(method, uri, *group == "custom.metrics.k8s.io"),
@@ -100,6 +100,7 @@ mod tests {
         "external.metrics.k8s.io"
     )]
     #[case("GET", "/apis/apps/v1", "get", "discovery")]
+    #[case("GET", "/apis/invented.metrics.k8s.io/v1", "get", "discovery")]
     #[case("GET", "/apis", "get", "discovery")]
     #[case("GET", "/version", "get", "discovery")]
     fn verb_and_resource_of_a_request_match_the_audit_log(
