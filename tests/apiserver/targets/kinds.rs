@@ -100,9 +100,9 @@ async fn removed_scale_subresource_is_not_reported_as_a_missing_target() {
     assert_mentions(&summary, &["Moon", "example.net/v1", "subresource"]);
 }
 
-/// Defines a kind that the operator may scale, and creates an object of it with the name `one`.
-async fn create_custom_target(env: &TestEnv, kind: &str) {
-    define(env, kind, "Namespaced", with_scale()).await;
+/// Defines a kind that the operator may scale.
+async fn define_target(env: &TestEnv, kind: &str, subresources: Value) {
+    define(env, kind, "Namespaced", subresources).await;
     let (namespace, plural) = (&env.namespace, format!("{}s", kind.to_lowercase()));
     for command in [
         format!("create role custom --verb=get,list,watch,patch --resource={plural},{plural}/scale"),
@@ -111,9 +111,46 @@ async fn create_custom_target(env: &TestEnv, kind: &str) {
         env.typed(&command, "").await.unwrap();
     }
     env.wait_for_rights(&[Right::new("example.net", &plural, "list")]).await;
-    let metadata = json!({"name": "one", "namespace": namespace});
+}
+
+/// Defines a kind that the operator may scale, and creates an object of it with the name `one`.
+async fn create_custom_target(env: &TestEnv, kind: &str) {
+    define_target(env, kind, with_scale()).await;
+    let metadata = json!({"name": "one", "namespace": env.namespace});
     let object = json!({"apiVersion": "example.net/v1", "kind": kind, "metadata": metadata, "spec": {"replicas": 1}});
     env.create(&object.to_string()).await;
+}
+
+/// A `PrometheusAgent` has `spec.replicas` too, but its scale is `spec.shards`.
+#[rstest]
+#[case::another_path("Agent", "shards", 0)]
+#[case::the_usual_path("Pool", "replicas", 1)]
+#[tokio::test]
+async fn r22_owner_of_spec_replicas_counts_only_if_that_field_is_the_scale(
+    #[case] kind: &str,
+    #[case] field: &str,
+    #[case] warnings: usize,
+) {
+    let env = TestEnv::new("scale-path").await;
+    let scale = json!({"specReplicasPath": format!(".spec.{field}"), "statusReplicasPath": ".status.replicas"});
+    define_target(&env, kind, json!({"scale": scale})).await;
+    let object = |spec: Value| {
+        json!({"apiVersion": "example.net/v1", "kind": kind, "metadata": {"name": "one"}, "spec": spec}).to_string()
+    };
+    env.typed("create -f -", &object(json!({"shards": 1}))).await.unwrap();
+    let apply = "apply --server-side --field-manager=argocd -f -";
+    env.typed(apply, &object(json!({"replicas": 2}))).await.unwrap();
+    let operator = env.operator().await;
+    env.autoscale("one", kind, "one", "").await;
+    // With two shards, both fields have the same value.
+    for replicas in [4, 2, 1] {
+        env.set_load(100.0 * f64::from(replicas)).await;
+        env.wait_wanted(kind, "one", replicas).await;
+        operator.wait_evaluations(2).await;
+        let summary = env.wait_summary("one", "Ready", "True", "ValidMetricFound").await;
+        assert!(!summary.contains("argocd"), "{summary}");
+    }
+    assert_eq!(env.events("one", "ReplicasTakenOver").await.len(), warnings);
 }
 
 #[tokio::test]
@@ -146,6 +183,43 @@ async fn r44_watch_of_a_kind_ends_when_its_last_autoscaler_is_paused_or_deleted(
     assert!(!has_ended().await);
     env.edit("second", json!({"spec": {"mode": "Paused"}})).await;
     eventually_slowly("the watch ends after the pause", DEADLINE, has_ended).await;
+}
+
+#[tokio::test]
+async fn r44_api_versions_that_are_not_served_share_one_watch_and_add_no_metric_label() {
+    let env = TestEnv::new("spellings").await;
+    env.set_load(200.0).await;
+    let operator = env.operator().await;
+    let autoscale = async |name: &str, api_version: &str| {
+        env.create_workload("Deployment", name, 1).await;
+        let manifest = env.autoscaler_manifest(name, "Deployment", name, &env.default_spec(""));
+        env.create(&manifest.replace("apps/v1", api_version)).await;
+    };
+    for version in ["v2", "v1", "v3", "v1beta9"] {
+        autoscale(version, &format!("apps/{version}")).await;
+        env.wait_wanted("Deployment", version, 2).await;
+    }
+    let count = |requests: Vec<Request>| {
+        let is_watch = |it: &&Request| it.verb == "watch" && it.resource == "deployments";
+        requests.iter().filter(is_watch).count()
+    };
+    eventually_slowly("one watch is open", DEADLINE, || async {
+        let ended = count(env.watches_ended_since(env.began));
+        count(env.all_requests_since(env.began).await) == ended + 1
+    })
+    .await;
+
+    // The watch outlives the autoscaler that started it.
+    env.typed("delete mas v2", "").await.unwrap();
+    env.scale_by_hand("Deployment", "v3", 5).await;
+    env.wait_wanted("Deployment", "v3", 2).await;
+
+    autoscale("invented", "invented.metrics.k8s.io/v1").await;
+    env.wait_condition("invented", "Ready", "False", "TargetHasNoScale")
+        .await;
+    let requests = "metric_autoscaler_api_requests_total";
+    assert!(operator.metric(requests, "discovery").await > 0.0);
+    assert!(operator.metric(requests, "invented").await < 1.0);
 }
 
 #[tokio::test]

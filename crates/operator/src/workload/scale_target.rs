@@ -1,5 +1,5 @@
-//! Access to scale targets, which can be of any kind with a scale subresource. Each kind has one watch. A target is
-//! read directly from the API server when the watch may be behind.
+//! Access to scale targets, which can be of any kind with a scale subresource. Each served resource has one watch.
+//! A target is read directly from the API server when the watch may be behind.
 //!
 //! In the steady state a target costs no requests, and only a few of its fields are cached.
 
@@ -69,7 +69,17 @@ pub(crate) struct Targets {
     pub retries: Retries,
     namespace: Option<String>,
     stop: CancellationToken,
+    /// The discoveries, by the API version and kind that autoscalers name.
     kinds: std::sync::Mutex<BTreeMap<(String, String), Weak<KindState>>>,
+    /// The watches. Any number of API versions that are not served can lead to the same one (R44).
+    watches: std::sync::Mutex<Vec<Weak<Watch>>>,
+}
+
+/// A served kind and its watch task, which finishes when the API version is no longer served.
+#[derive(Debug)]
+struct Watch {
+    kind: Arc<Kind>,
+    task: AbortOnDropHandle<()>,
 }
 
 /// The discovery state of one kind. It is `None` until the first discovery has finished.
@@ -81,8 +91,7 @@ pub(crate) struct KindHandle(Arc<KindState>);
 
 #[derive(Debug)]
 enum Entry {
-    /// The kind and its watch task, which finishes when the API version is no longer served.
-    Watched(Arc<Kind>, AbortOnDropHandle<()>),
+    Watched(Arc<Watch>),
     Unusable {
         error: KindError,
         backoff: Duration,
@@ -147,6 +156,7 @@ impl Targets {
             namespace,
             stop,
             kinds: std::sync::Mutex::default(),
+            watches: std::sync::Mutex::default(),
         }
     }
 
@@ -163,7 +173,7 @@ impl Targets {
     async fn discovered(&self, state: &KindState, reference: &ScaleTargetRef) -> Result<Arc<Kind>, KindError> {
         let mut entry = state.lock().await;
         match &*entry {
-            Some(Entry::Watched(kind, watch)) if !watch.is_finished() => return Ok(kind.clone()),
+            Some(Entry::Watched(watch)) if !watch.task.is_finished() => return Ok(watch.kind.clone()),
             Some(Entry::Unusable { error, until, .. }) if self.clock.boot() < *until => return Err(error.clone()),
             Some(Entry::Watched(..) | Entry::Unusable { .. }) | None => {}
         }
@@ -172,16 +182,31 @@ impl Targets {
         let discovery = Kind::discover(&self.client, &self.discovery, &wanted, self.namespace.as_deref());
         match Box::pin(discovery).await {
             Ok(kind) => {
-                let kind = Arc::new(kind);
-                let watch = kind.clone().watch(&self.client, self.stop.clone());
-                *entry = Some(Entry::Watched(kind.clone(), watch));
-                Ok(kind)
+                let watch = self.watch(kind);
+                *entry = Some(Entry::Watched(watch.clone()));
+                Ok(watch.kind.clone())
             }
             Err(error) => {
                 *entry = Some(Entry::unusable(entry.as_ref(), error.clone(), self.clock.boot()));
                 Err(error)
             }
         }
+    }
+
+    /// Returns the running watch of a discovered kind, and starts one if there is none.
+    fn watch(&self, kind: Kind) -> Arc<Watch> {
+        let mut watches = self.watches.lock().unwrap_or_else(PoisonError::into_inner);
+        watches.retain(|watch| watch.strong_count() > 0);
+        for watch in watches.iter().filter_map(Weak::upgrade) {
+            if watch.kind.resource == kind.resource && !watch.task.is_finished() {
+                return watch;
+            }
+        }
+        let kind = Arc::new(kind);
+        let task = kind.clone().watch(&self.client, self.stop.clone());
+        let watch = Arc::new(Watch { kind, task });
+        watches.push(Arc::downgrade(&watch));
+        watch
     }
 
     /// Returns a handle that keeps the referenced kind discovered and watched between evaluations.

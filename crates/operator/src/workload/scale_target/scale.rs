@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::view::{Shape, TargetView};
+use super::writers::ignore_unrelated_replicas;
 use super::{Kind, KindError, TargetError};
 use crate::api_server::as_field_manager;
 use crate::api_server::guard::{ApiGuard, CallError};
@@ -98,16 +99,13 @@ async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetE
     } = target;
     let mut has_scale = true;
     for _ in 0..TRIES {
-        let object = match guard.read("read the target", api.get_opt(name)).await {
+        let mut object = match guard.read("read the target", api.get_opt(name)).await {
             Ok(Some(object)) => object,
             Ok(None) => return Ok(None),
             Err(error) => return Err(to_target_error(error, "get", kind, "")),
         };
-        let Some(view) = TargetView::from_object(&object, kind.shape) else {
-            return Ok(None);
-        };
         if kind.shape != Shape::Custom {
-            return Ok(Some(view));
+            return Ok(TargetView::from_object(&object, kind.shape));
         }
         let scale = match guard.read("read the scale of the target", api.get_scale(name)).await {
             Ok(scale) => scale,
@@ -119,9 +117,11 @@ async fn read_live(target: &TargetApi<'_>) -> Result<Option<TargetView>, TargetE
             Err(error) => return Err(to_target_error(error, "get", kind, "/scale")),
         };
         has_scale = true;
-        if scale.metadata.resource_version.as_deref() == Some(view.resource_version.as_str()) {
-            return Ok(Some(TargetView {
-                replicas: Some(replicas_of(&scale)),
+        if scale.metadata.resource_version == object.metadata.resource_version {
+            let replicas = replicas_of(&scale);
+            ignore_unrelated_replicas(&mut object, replicas);
+            return Ok(TargetView::from_object(&object, kind.shape).map(|view| TargetView {
+                replicas: Some(replicas),
                 selector: scale
                     .status
                     .and_then(|status| status.selector)

@@ -1,6 +1,9 @@
 //! Detects other writers of a target's replicas from its owner references and `managedFields` (R22).
 
+use autoscaler_core::Replicas;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
+use kube::core::DynamicObject;
+use serde_json::Value;
 
 use crate::api_server::FIELD_MANAGER;
 
@@ -38,6 +41,25 @@ impl Owner {
     }
 }
 
+/// Removes the owners of `spec.replicas` from a custom resource whose scale subresource has another path, such as
+/// `spec.shards`. Only the CRD names that path, and the operator may not read CRDs. But the path shows if the scale has
+/// another count than the field, or if a write to the scale has changed another field.
+pub(super) fn ignore_unrelated_replicas(object: &mut DynamicObject, scale: Replicas) {
+    let Some(managers) = &mut object.metadata.managed_fields else {
+        return;
+    };
+    let has_same_count = object.data["spec"]["replicas"].as_u64().unwrap_or(0) == u64::from(scale.get());
+    let scales_other_field = managers.iter().any(|entry| is_scale(entry) && !owns_replicas(entry));
+    if has_same_count && !scales_other_field {
+        return;
+    }
+    for fields in managers.iter_mut().filter_map(|entry| entry.fields_v1.as_mut()) {
+        if let Some(Value::Object(spec)) = fields.0.get_mut("f:spec") {
+            spec.remove("f:replicas");
+        }
+    }
+}
+
 /// Returns whether `managedFields` show that the target's controller does not manage `spec.replicas`. There are two
 /// such cases:
 ///
@@ -49,7 +71,7 @@ fn is_left_to_others(managers: &[ManagedFieldsEntry]) -> bool {
     let applies_pods =
         |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply") && writes_workload(entry);
     let is_known = owners.peek().is_some() || managers.iter().any(applies_pods);
-    is_known && owners.all(|entry| entry.subresource.as_deref() == Some("scale"))
+    is_known && owners.all(is_scale)
 }
 
 /// Returns the field manager that sets `spec.replicas` with server-side apply, if it is the field's only owner. Shared
@@ -78,6 +100,10 @@ pub(super) fn writes_workload(entry: &ManagedFieldsEntry) -> bool {
     owns(entry, "/f:spec/f:template")
 }
 
+fn is_scale(entry: &ManagedFieldsEntry) -> bool {
+    entry.subresource.as_deref() == Some("scale")
+}
+
 fn owns_replicas(entry: &ManagedFieldsEntry) -> bool {
     owns(entry, "/f:spec/f:replicas")
 }
@@ -93,7 +119,7 @@ fn owns(entry: &ManagedFieldsEntry, field: &str) -> bool {
 mod tests {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
     use rstest::rstest;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 
