@@ -449,7 +449,6 @@ async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
             "{query}"
         );
     }
-    let look_back = jiff::SignedDuration::from_mins(5);
     context.readiness_loss = ReadinessLoss::resume(Some("2 1"), None, &mut History::default(), Timestamp::now());
     source.both_are("Fresh UnreadyReplicas", &context).await;
     let foreign = ProbeContext {

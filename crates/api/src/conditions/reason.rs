@@ -112,7 +112,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SCALE_DOWN_LIMITED_BY_METRIC,
-        "A scale-down stops early, because some pods have no data or turned unready.",
+        "A scale-down waits or stops early, because some pods have been unready or without data for two minutes.",
     ),
     (
         SUSPICIOUS_QUERY,
@@ -262,12 +262,11 @@ reasons! {
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
-        "Fix the metric that the message names. The message also says when scaling down resumes. If the data is complete, set \
-         dataChecks: Disabled on the metric.";
-    /// Some of the target's pods are not scraped, have stopped pushing, or turned unready. Each counts as one fully loaded
-    /// replica, so a scale-down stops earlier.
+        "Fix the metric that the message names. The message also says when scaling down resumes.";
+    /// Some of the target's pods have been unready, unscraped or silent for two minutes. The query may lack their load,
+    /// so a scale-down waits, or stops earlier.
     SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
-        "Check the readiness and the up series of the target's pods. If some pods are unready or have no data on purpose, set dataChecks: Disabled on the metric.";
+        "Check the readiness and the up series of the target's pods. If some pods are unready on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
     /// or down. `Ready` has this reason only with readyPolicy: IgnoreMetrics.
     NO_USABLE_METRIC = "NoUsableMetric", &[(ScalingLimited, True), (Ready, True)],
@@ -276,13 +275,15 @@ reasons! {
     /// A metric's data had a gap. The value is too low while the range of the query, such as `[5m]`, still includes the
     /// gap. During that time the target does not scale down.
     DATA_GAP = "DataGap", LIMITED, "Wait until status.nextChangeTime.";
-    /// The range of a perPod query still includes time before the last scale-down. So the result does not yet show the
-    /// load that the remaining pods took over. Until it does, the target does not scale down again. The operator also
-    /// waits after another writer has changed the replica count in either direction. Or new pods have no samples yet,
-    /// in the first minute after a scale-up. Or the range of a latency query still includes time before the last
-    /// scale-up, and the samples since then do not call for another. Or a leaving member has stopped, so its samples
-    /// are missing.
-    AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait until status.nextChangeTime, or for the next scrape.";
+    /// The operator waits for samples, which is normal:
+    ///
+    /// - After a deploy, an eviction or a scale-up, pods were unready or have not been scraped yet.
+    /// - The samples do not fill the query's range yet, or a scrape target has only just gone down.
+    /// - The range of a perPod query still includes time before the last scale-down, or before another writer's change.
+    /// - The range of a latency query still includes time before the last scale-up, and the samples since then do not
+    ///   call for another.
+    /// - A leaving member has stopped, so its samples are missing.
+    AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait. The message or status.nextChangeTime says until when.";
     /// The cooldown after the last change has not passed.
     COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";
     /// A rollout of the target is in progress. The target can scale up, but not down. With spec.membership it can do

@@ -24,8 +24,8 @@ pub struct Status {
     // A namespace has at most 63 characters, and the name of a Lease 253.
     #[schemars(length(max = 317))]
     pub operator_lease: Option<String>,
-    /// The replicas that turned unready, and their recent recoveries, in a compact format. A scale-down counts them as
-    /// fully loaded, even after a restart of the operator.
+    /// The replicas that turned unready, and their recent recoveries, in a compact format. They can block a
+    /// scale-down, even after a restart of the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     // Two replica counts, and eight more with their times.
     #[schemars(length(max = 256))]
