@@ -92,10 +92,11 @@ pub(crate) fn decide_with_startup(
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(history, &merged);
+    // This also records an outage, which `remember` reads.
     let unready_floor = pipeline.floor_for_unready_replicas(&merged);
     // 2. Remember it for the stabilization windows.
     let recommended = pipeline.remember(history, &merged, estimate);
-    let wanted = recommended.max(estimate.now).max(unready_floor);
+    let wanted = recommended.max(estimate.floor).max(unready_floor);
     // 3. Bound it.
     let (_, max) = details.scheduled.effective_bounds(policy.bounds);
     if pipeline.base > max {

@@ -272,9 +272,9 @@ impl Decision {
     /// Returns whether another limit delays a scale-down, or missing data could hide that one is wanted.
     pub fn may_want_fewer(&self) -> bool {
         let delays = |limit: &Limit| limit.wanted < self.current && !limit.cause.is_bound();
-        let is_estimated =
-            !self.history.estimated_since.is_empty() || self.trail.findings.iter().any(|it| it.cause.is_lock());
-        self.limits().any(delays) || is_estimated || matches!(self.trail.asked, Asked::Unread { .. })
+        let mut causes = self.trail.findings.iter().map(|it| &it.cause);
+        let may_lack_load = !self.history.estimated_since.is_empty() || causes.any(Cause::is_about_unready_or_new_pods);
+        self.limits().any(delays) || may_lack_load || matches!(self.trail.asked, Asked::Unread { .. })
     }
 
     /// Returns whether a fault in the data blocks or limits scaling down. A data check that only waits, as after a
@@ -286,7 +286,8 @@ impl Decision {
             since.is_some_and(|since| !self.findings(&step.metric).any(|it| is_normal(it, since)))
         };
         let limits = |it: &Finding| it.limit.is_some() && !is_normal(it, it.since.unwrap_or(self.at));
-        self.metrics().any(blocks) || self.trail.findings.iter().any(limits)
+        let findings = &self.trail.findings;
+        self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_stuck())
     }
 
     /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).

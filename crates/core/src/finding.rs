@@ -323,14 +323,18 @@ impl Cause {
     }
 
     /// Returns whether the cause concerns unready or new pods, which limit a scale-down but not a scale to zero.
-    pub(crate) const fn is_lock(&self) -> bool {
+    pub(crate) const fn is_about_unready_or_new_pods(&self) -> bool {
         matches!(
             self,
             Self::UnreadyReplicas { .. } | Self::StuckReplicas { .. } | Self::NewPods { .. }
         )
     }
 
-    /// Returns for how long this cause is normal, as after a deploy or an eviction.
+    pub(crate) const fn is_stuck(&self) -> bool {
+        matches!(self, Self::StuckReplicas { .. })
+    }
+
+    /// Returns for how long this cause is normal, as after a deploy or an eviction. Most are a fault at once.
     pub(crate) fn normal_for(&self) -> SignedDuration {
         match self {
             Self::UnreadyReplicas { .. } | Self::ChangingPods { .. } | Self::NewPods { .. } => SignedDuration::MAX,

@@ -38,6 +38,12 @@ impl Replicas {
     pub const fn get(self) -> u32 {
         self.0
     }
+
+    /// Subtracts `other`, but not below 0.
+    #[must_use]
+    pub const fn saturating_sub(self, other: Self) -> Self {
+        Self::new(self.0.saturating_sub(other.0))
+    }
 }
 
 impl From<i32> for Replicas {

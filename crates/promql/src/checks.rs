@@ -24,7 +24,7 @@
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
 //! | `may_be_own` | if replicas turned unready, and no series names a pod of the target | whether all series name other pods (6 h) | if so, there is no lock |
-//! | `new_suppliers` | if a rate's series have begun; if pods have been unready or unscraped for two minutes | how many pods are new | they can keep one replica; if they replace the others, there is no Warning |
+//! | `new_suppliers` | if a rate's series have begun; if pods have been unready or unscraped for two minutes; after a limited scale-down | how many pods are new | they can keep one replica; if they replace the others, there is no Warning |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
@@ -69,7 +69,7 @@ use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-pub use readiness::ReadyReplicas;
+pub use readiness::ReadinessObservation;
 pub use readiness_loss::ReadinessLoss;
 use selected::Selected;
 pub use timing::SampleTimes;
@@ -280,6 +280,11 @@ pub async fn before_change<S: Store>(
             checked
                 .causes
                 .extend(ranges::find_long_range(plan, &selectors, context));
+        }
+        // Crash-looping pods keep a range from filling. That must not look like the normal wait after a deploy.
+        Some(_) | None if matches!(checked.causes[..], [Cause::RangeNotFull { .. }, ..]) => {
+            let unready = Box::pin(understated::unready_replicas(store, &selectors, context)).await;
+            checked.causes.extend(unready.unwrap_or_default());
         }
         Some(_) | None => {}
     }

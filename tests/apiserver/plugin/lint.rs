@@ -80,6 +80,8 @@ async fn lint_reports_query_mistakes_and_conflicts_to_a_read_only_user() {
 async fn lint_does_not_refuse_a_query_that_only_prometheus_can_parse() {
     let (span, step) = (Duration::from_hours(1), Duration::from_secs(15));
     let options = PrometheusOptions::default().with_history("hits_total", span, step, |age| age.as_secs_f64());
+    // Prometheus 3.13 has duration expressions behind a flag.
+    let options = options.with_arg("--enable-feature=promql-duration-expr");
     let server = Prometheus::start(options).await.unwrap();
     let metric = json!({"prometheus": {"query": "sum(rate(hits_total[5m+5m]))"}, "target": {"averageValue": 50}});
     let manifest = autoscaler(&json!([metric])).to_string();

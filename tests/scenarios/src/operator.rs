@@ -13,7 +13,7 @@ use autoscaler_core::{
     Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
     Observation, Reading, Replicas, Standing, Startup, explain,
 };
-use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, ReadyReplicas, Workload};
+use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, ReadinessObservation, Workload};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::probe::Probes;
@@ -196,7 +196,7 @@ impl Operator {
 
     fn note_readiness(&mut self, world: &World, now: SignedDuration) {
         let (spec, template) = (&world.object.spec, world.target.template.to_string());
-        let observed = ReadyReplicas {
+        let observed = ReadinessObservation {
             ready: world.target.ready(now),
             replicas: world.target.replicas,
             template: Some(&template),

@@ -247,6 +247,9 @@ impl<'a> Store for Probes<'a> {
     }
 
     async fn new_suppliers(&self, scope: &Self::Scope) -> Result<u64, Failure> {
+        if !scope.iter().any(|it| it.instant(self.at - NEW_FOR).is_some()) {
+            return Ok(0);
+        }
         let current = scope.iter().filter(|it| it.instant(self.at).is_some());
         let current: BTreeSet<_> = current.map(|it| supplier(&it.labels)).collect();
         let earlier = scope

@@ -17,9 +17,9 @@ pub(super) const WINDOW_DELAY: SignedDuration = SignedDuration::from_mins(2);
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Estimate {
     /// The lower limit for this evaluation.
-    pub(super) now: Replicas,
+    pub(super) floor: Replicas,
     /// The lower limit to record in the stabilization window.
-    pub(super) lasting: Replicas,
+    pub(super) window_floor: Replicas,
     /// Whether pods lack data that was complete a short time ago.
     pub(super) is_brief: bool,
 }
@@ -38,23 +38,28 @@ impl Pipeline<'_> {
         let floors = self.floors();
         self.update_metric_timers(stored, &floors);
         let incomplete_since = self.update_shared_timer(stored, merged);
-        let Some(highest) = floors.into_iter().min_by_key(|floor| Reverse(floor.replicas)) else {
-            self.drop_findings_during_scale_up(merged);
-            return Estimate::default();
-        };
-        self.note_limit(highest, merged);
+        let highest = floors.into_iter().min_by_key(|floor| Reverse(floor.replicas));
+        let mut estimate = Estimate::default();
+        if let Some(highest) = highest {
+            self.note_limit(highest, merged);
+            estimate = self.estimate_from(highest.replicas, incomplete_since, stored);
+        }
         self.drop_findings_during_scale_up(merged);
+        estimate
+    }
 
+    /// Returns the estimate for a floor. It enters the stabilization window only after [`WINDOW_DELAY`].
+    fn estimate_from(&self, floor: Replicas, incomplete_since: Timestamp, stored: &History) -> Estimate {
         let is_brief = self.now.duration_since(incomplete_since) < WINDOW_DELAY;
-        let lasting = if is_brief {
+        let window_floor = if is_brief {
             Replicas::ZERO
         } else {
             // After a scale-down, the removed pods also lack data. They must not raise the recommendation.
-            highest.replicas.min(self.limit_after_removal(stored))
+            floor.min(self.limit_after_removal(stored))
         };
         Estimate {
-            now: highest.replicas,
-            lasting,
+            floor,
+            window_floor,
             is_brief,
         }
     }

@@ -4,6 +4,8 @@
 //! - clock skew (R17)
 //! - a gap in the data of a query that cannot be probed (R2)
 //! - samples that predate the last scale-down (R10)
+//!
+//! The lock for unready replicas depends on the load, and is in `unready.rs`.
 
 use jiff::Timestamp;
 

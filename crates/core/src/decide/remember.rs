@@ -8,6 +8,7 @@ use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
+use crate::ratio::Ratio;
 use crate::{Cause, Change, ChangeCause, History, Replicas, Standing};
 
 /// What an evaluation adds to the scale-down window.
@@ -95,24 +96,30 @@ impl Pipeline<'_> {
     /// Records the recommendation in the stabilization windows and returns it. If no metric made a proposal, the
     /// recommendation is the current count.
     pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Estimate) -> Replicas {
-        let wanted = merged.proposal.unwrap_or(self.current).max(estimate.lasting);
+        let recommended = merged.proposal.unwrap_or(self.current).max(estimate.window_floor);
         let entry = if merged.may_scale_down {
-            self.entry_from_usable_data(stored, wanted, estimate)
+            self.entry_from_usable_data(stored, recommended, estimate)
         } else {
-            self.entry_while_blocked(wanted, estimate)
+            self.entry_while_blocked(recommended, estimate)
         };
         self.record_in_scale_down_window(&entry);
-        self.fill_in_missed_readings(stored, wanted);
-        self.record_in_scale_up_window(merged, wanted);
-        wanted
+        self.fill_in_missed_readings(stored, recommended);
+        self.record_in_scale_up_window(merged, recommended);
+        recommended
     }
 
-    fn entry_from_usable_data(&self, stored: &History, wanted: Replicas, estimate: Estimate) -> Entry {
-        let mut replicas = self.without_removed_pods(stored, wanted).max(estimate.lasting);
-        replicas = replicas.max(self.scheduled_minimum());
+    fn entry_from_usable_data(&self, stored: &History, recommended: Replicas, estimate: Estimate) -> Entry {
+        let at_least = estimate.window_floor.max(self.scheduled_minimum());
+        let replicas = self.without_removed_pods(stored, recommended).max(at_least);
         if self.history.had_outage {
             // Clients may need longer than the lock to return, so a whole window follows it.
             return Entry::New(replicas.max(self.current));
+        }
+        if replicas <= self.current && self.has_young_pods() {
+            return match self.without_young_pods() {
+                Some(measured) => Entry::New(measured.max(at_least).min(replicas)),
+                None => Entry::Previous { at_least: None },
+            };
         }
         if estimate.is_brief && replicas <= self.current {
             let at_least = Some(replicas);
@@ -121,15 +128,15 @@ impl Pipeline<'_> {
         Entry::New(replicas)
     }
 
-    /// Returns the entry while a metric blocks scaling down. `wanted` is then at least the current count (R14).
-    fn entry_while_blocked(&self, wanted: Replicas, estimate: Estimate) -> Entry {
-        let replicas = wanted.max(self.scheduled_minimum());
+    /// Returns the entry while a metric blocks scaling down. `recommended` is then at least the current count (R14).
+    fn entry_while_blocked(&self, recommended: Replicas, estimate: Estimate) -> Entry {
+        let replicas = recommended.max(self.scheduled_minimum());
         if replicas > self.current || !self.is_brief_failure() {
             return Entry::New(replicas);
         }
         // The remaining data can show that the load has risen.
         let at_least = match self.trail.asked {
-            Asked::Merged { proposal, .. } => Some(proposal.max(estimate.lasting)),
+            Asked::Merged { proposal, .. } => Some(proposal.max(estimate.window_floor)),
             Asked::Nothing | Asked::Disabled | Asked::Unread { .. } => None,
         };
         Entry::Previous { at_least }
@@ -156,13 +163,15 @@ impl Pipeline<'_> {
         }
     }
 
-    fn record_in_scale_up_window(&mut self, merged: &Merged, wanted: Replicas) {
+    fn record_in_scale_up_window(&mut self, merged: &Merged, recommended: Replicas) {
         // An unusable metric does not turn this window off, as long as another one makes a proposal.
         let has_proposal = merged.may_scale_down || matches!(self.trail.asked, Asked::Merged { .. });
-        if has_proposal || wanted > self.current {
+        if has_proposal || recommended > self.current {
             let last_failure = self.failures(&self.history).into_iter().map(|(_, since)| since).max();
             let window = self.policy.scale_up.window;
-            self.history.growth.record_after(last_failure, wanted, self.now, window);
+            self.history
+                .growth
+                .record_after(last_failure, recommended, self.now, window);
         }
     }
 
@@ -174,12 +183,12 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Lowers `wanted` if the last samples of removed pods count their load twice (R2a). Otherwise each step of a
+    /// Lowers `recommended` if the last samples of removed pods count their load twice (R2a). Otherwise each step of a
     /// scale-down would restart the window.
-    fn without_removed_pods(&self, stored: &History, wanted: Replicas) -> Replicas {
+    fn without_removed_pods(&self, stored: &History, recommended: Replicas) -> Replicas {
         let mut findings = self.details.findings.iter();
         if !findings.any(|it| matches!(it.cause, Cause::CountedTwice { .. })) {
-            return wanted;
+            return recommended;
         }
         let mut highest = self.limit_after_removal(stored);
         for (metric, step) in self.policy.metrics.iter().zip(&self.trail.metrics) {
@@ -192,12 +201,46 @@ impl Pipeline<'_> {
             highest = highest.max(proposal.map_or(Replicas::ZERO, |it| it.replicas));
         }
         let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
-        wanted.min(forecasts.fold(highest, Ord::max))
+        recommended.min(forecasts.fold(highest, Ord::max))
+    }
+
+    /// Returns whether a query with `perPod` counts young pods as fully loaded, while some pods are being replaced.
+    fn has_young_pods(&self) -> bool {
+        let is_replacing = self
+            .details
+            .findings
+            .iter()
+            .any(|it| matches!(it.cause, Cause::UnreadyReplicas { .. }));
+        is_replacing
+            && self
+                .trail
+                .metrics
+                .iter()
+                .any(|step| step.pods.is_some_and(|pods| pods.young > 0))
+    }
+
+    /// Returns the recommendation if young pods had the average load of the others, or `None` if all are young.
+    /// Otherwise each deploy would restart the window (R10).
+    fn without_young_pods(&self) -> Option<Replicas> {
+        let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
+        let mut highest = forecasts.max().unwrap_or_default();
+        for step in &self.trail.metrics {
+            let Some(proposal) = step.proposal else { continue };
+            let replicas = match (step.pods, step.target) {
+                (Some(pods), _) if pods.measured == 0 => return None,
+                (Some(pods), Some(target)) if pods.young > 0 => {
+                    Ratio::new(proposal.compared, target.amount()).times_ceil(self.current)
+                }
+                _ => proposal.replicas,
+            };
+            highest = highest.max(replicas);
+        }
+        Some(highest)
     }
 
     /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).
     /// Otherwise the lower recommendations of the other metrics would restart that window at each failed scrape.
-    fn fill_in_missed_readings(&mut self, stored: &History, wanted: Replicas) {
+    fn fill_in_missed_readings(&mut self, stored: &History, recommended: Replicas) {
         let (before, failures) = (self.failures(stored), self.failures(&self.history));
         if before == failures {
             return;
@@ -213,9 +256,9 @@ impl Pipeline<'_> {
                 // A single failure delays no scale-up. A longer one must not make another metric's spike look lasting.
                 let is_single = self.now.duration_since(since) < self.policy.interval.duration() * 2;
                 let replicas = if is_single {
-                    wanted
+                    recommended
                 } else {
-                    proposal.replicas.min(wanted)
+                    proposal.replicas.min(recommended)
                 };
                 self.history.growth.raise_from(since, replicas);
             }

@@ -109,11 +109,15 @@ impl Pipeline<'_> {
         };
         let steps = self.policy.metrics.iter().zip(&self.trail.metrics);
         let work = steps.filter_map(|(metric, step)| self.work(metric, step)).max();
-        let startup_ends = self.startup_ends();
+        let startup_deadline = self.startup_deadline();
         let sleep = &mut self.history.sleep;
         match work {
             Some(Work::None) => {
-                let since = startup_ends.unwrap_or_else(|| *sleep.idle_since.insert(known.unwrap_or(self.now)));
+                let since = if let Some(deadline) = startup_deadline {
+                    deadline
+                } else {
+                    *sleep.idle_since.insert(known.unwrap_or(self.now))
+                };
                 let until = since.saturating_add(after.duration()).unwrap_or(Timestamp::MAX);
                 if self.now >= until {
                     return true;
@@ -127,9 +131,9 @@ impl Pipeline<'_> {
         false
     }
 
-    /// Returns the progress deadline of a woken target, while none of its pods has been Ready. The idle time begins only
-    /// then, because otherwise a pod that starts slowly would never serve the work that woke it.
-    fn startup_ends(&self) -> Option<Timestamp> {
+    /// Returns the progress deadline of a woken target, while none of its pods has been Ready. The idle time begins
+    /// only then, because otherwise a pod that starts slowly would never serve the work that woke it.
+    fn startup_deadline(&self) -> Option<Timestamp> {
         let startup = self.startup.filter(|it| it.started == Replicas::ZERO)?;
         let mut changes = self.history.changes.as_slice().iter();
         let woken = changes.rfind(|change| change.from == Replicas::ZERO)?.at;
@@ -181,7 +185,9 @@ impl Pipeline<'_> {
         }
         self.trail.limits.clear();
         // Unready replicas do not hide work, because a metric shows it even without pods.
-        self.trail.findings.retain(|it| !it.cause.is_lock());
+        self.trail
+            .findings
+            .retain(|it| !it.cause.is_about_unready_or_new_pods());
         self.history.sleep.last_replica = Some(LastReplica::Goes);
         Replicas::ZERO
     }

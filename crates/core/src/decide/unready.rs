@@ -1,5 +1,6 @@
-//! The lock for unready replicas (R2): if replicas turned unready within a query's lookback, the target scales down only
-//! if the fewest that were Ready would be too many as well. Those pods had room, so they turned no request away.
+//! The lock for unready replicas (R2): if replicas turned unready within a query's lookback, the target scales down
+//! only if the fewest that were Ready would be too many as well. Those pods had spare capacity, so they turned no
+//! request away.
 //!
 //! After a deploy, the rates of the new pods also read a little low, which can keep one replica. Neither limit enters
 //! the stabilization window, except in an outage.
@@ -11,23 +12,28 @@ use crate::ratio::Ratio;
 use crate::{Cause, Finding, Replicas};
 
 impl Pipeline<'_> {
-    /// Returns the fewest replicas that unready and new pods allow, and records whether there is an outage. Of the
-    /// findings about these pods, it keeps only the one that limits the count.
+    /// Returns the fewest replicas that unready and new pods allow, and records whether there is an outage.
     pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged) -> Replicas {
         let proposal = merged.proposal.unwrap_or(self.current);
-        let findings: Vec<_> = self.trail.findings.extract_if(.., |it| it.cause.is_lock()).collect();
-        let floors = findings.into_iter().map(|it| (self.floor_of(&it, proposal), it));
-        let highest = floors.max_by_key(|(floor, it)| (*floor, is_stuck(it)));
-
-        let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
-        let Some((floor, mut finding)) = highest.filter(|(floor, _)| *floor > proposal.max(min)) else {
-            // While a metric is unusable, it is unknown whether the lock would apply.
+        let Some((floor, mut finding)) = self.take_strictest_finding(proposal) else {
             if merged.may_scale_down {
                 self.history.had_outage = false;
             }
             return Replicas::ZERO;
         };
-        self.history.had_outage = floor == self.current && (self.history.had_outage || is_stuck(&finding));
+        // While a metric is unusable, it is unknown whether the lock would apply. Stuck pods may be the cause.
+        if !merged.may_scale_down {
+            if finding.cause.is_stuck() {
+                self.trail.findings.push(finding);
+            }
+            return Replicas::ZERO;
+        }
+        let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
+        if floor <= proposal.max(min) {
+            self.history.had_outage = false;
+            return Replicas::ZERO;
+        }
+        self.history.had_outage = floor == self.current && (self.history.had_outage || finding.cause.is_stuck());
         finding.limit = Some(Rescale {
             from: proposal,
             to: floor,
@@ -36,13 +42,21 @@ impl Pipeline<'_> {
         floor
     }
 
+    /// Removes the findings about unready and new pods from the trail, and returns the one with the highest floor.
+    fn take_strictest_finding(&mut self, proposal: Replicas) -> Option<(Replicas, Finding)> {
+        let findings = &mut self.trail.findings;
+        let taken = Vec::from_iter(findings.extract_if(.., |it| it.cause.is_about_unready_or_new_pods()));
+        let floors = taken.into_iter().map(|it| (self.floor_of(&it, proposal), it));
+        floors.max_by_key(|(floor, it)| (*floor, it.cause.is_stuck()))
+    }
+
     fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Replicas {
         let Some(load) = self.load_in_replicas(finding) else {
             return Replicas::ZERO;
         };
         let floor = match finding.cause {
             Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count } => {
-                let fewest_ready = Replicas::new(self.current.get().saturating_sub(count.get()));
+                let fewest_ready = self.current.saturating_sub(count);
                 if !self.are_too_many(fewest_ready, load, proposal) {
                     return self.current;
                 }
@@ -78,13 +92,9 @@ impl Pipeline<'_> {
         match self.startup {
             Some(startup) if !startup.removes_unready_first => {
                 let ready = self.observation.ready.unwrap_or_default();
-                startup.started.get().saturating_sub(ready.get())
+                startup.started.saturating_sub(ready).get()
             }
             Some(_) | None => 0,
         }
     }
-}
-
-const fn is_stuck(finding: &Finding) -> bool {
-    matches!(finding.cause, Cause::StuckReplicas { .. })
 }

@@ -15,8 +15,13 @@ pub(super) fn finding(finding: &Finding) -> String {
     let since = finding.since.map(|since| format!("since {}, ", time(since)));
     let limit = finding.limit.map(|limit| {
         let floor = limit.to;
-        if finding.cause.is_lock() {
-            return format!("{floor} replicas stay, because ");
+        if finding.cause.is_about_unready_or_new_pods() {
+            let stay = if floor.get() == 1 {
+                "replica stays"
+            } else {
+                "replicas stay"
+            };
+            return format!("{floor} {stay}, because ");
         }
         format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
     });
@@ -113,8 +118,8 @@ pub fn cause(cause: &Cause) -> String {
             "when they have been Ready for the query's range, or when the other pods are too many for the load",
         ),
         Cause::StuckReplicas { count } => format!(
-            "{} turned unready, and some have been for two minutes, so the query may lack their load; find the cause \
-             with kubectl describe pod, or set dataChecks: Disabled if they are unready on purpose",
+            "{} turned unready, and not all have recovered within two minutes, so the query may lack their load; find \
+             the cause with kubectl describe pod, or set dataChecks: Disabled if they are unready on purpose",
             pods(*count)
         ),
         Cause::ChangingPods { count } => hold(
@@ -122,7 +127,7 @@ pub fn cause(cause: &Cause) -> String {
             "when the new pods are scraped, and the removed ones have had time to stop",
         ),
         Cause::NewPods { percent } => hold(
-            &format!("the query lacks the first requests of new pods, and may read {percent} % low"),
+            &format!("the query lacks the first requests of new pods, and may read up to {percent} % too low"),
             "two minutes after their first scrape",
         ),
         Cause::ResumedPods { count } => hold(

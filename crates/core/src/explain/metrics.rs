@@ -101,7 +101,8 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
     }
 }
 
-/// Describes the metrics that limit a scale-down because some pods have no data, or turned unready. Returns `None` if there are none.
+/// Describes the metrics that limit a scale-down because some pods have no data, or turned unready. Returns `None` if
+/// there are none.
 pub fn estimated(decision: &Decision) -> Option<String> {
     let limits = |step: &&MetricStep| decision.findings(&step.metric).any(|finding| finding.limit.is_some());
     let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));

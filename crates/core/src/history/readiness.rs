@@ -53,6 +53,11 @@ impl Readiness {
         }
     }
 
+    /// Returns the highest number of replicas that were Ready at the same time.
+    pub const fn peak(&self) -> Replicas {
+        self.most
+    }
+
     /// Returns how many replicas have been unready for more than `longer_than`.
     pub fn lost(&self, longer_than: SignedDuration, now: Timestamp) -> Replicas {
         let mut missing = self.missing.iter().rev();

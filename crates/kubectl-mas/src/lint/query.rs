@@ -61,8 +61,8 @@ pub(super) fn lost_checks(metric: &Metric) -> Option<Mistake> {
         return None;
     }
     let message = format!(
-        "the query cannot be probed, so it loses the checks of scrapes, sample ages, ranges and double counts, the \
-         wake check and whenMissing: Zero: {error}"
+        "the query cannot be probed ({error}), so it loses the checks of scrapes, sample ages, ranges and double \
+         counts, the wake check and whenMissing: Zero"
     );
     let mistake = Mistake::new(Rule::UnprobedQuery, QUERY, message).guessed(true);
     Some(mistake.better("plain PromQL, in which each selector names one metric".to_owned()))

@@ -365,8 +365,8 @@ impl QueryMetric {
         self.checks.per_pod.is_none() && QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
     }
 
-    /// Returns whether the data checks need the target's state even if the replica count does not change. They need it to
-    /// find the series of its pods, to verify that a missing result means no load, or because no probe will follow.
+    /// Returns whether the data checks need the target's state even if the replica count does not change. They need it
+    /// to find the series of its pods, to verify that a missing result means no load, or because no probe will follow.
     pub(crate) fn needs_target_in_steady_state(&self) -> bool {
         let checks = &self.checks;
         let may_count_as_zero = checks.when_missing == Some(WhenMissing::Zero) || checks.when_nan == WhenNan::Zero;

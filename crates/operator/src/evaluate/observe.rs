@@ -12,7 +12,7 @@ use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_core::history::{Restoration, Sleep};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
-use autoscaler_promql::{PodNames, ReadinessLoss, ReadyReplicas};
+use autoscaler_promql::{PodNames, ReadinessLoss, ReadinessObservation};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
@@ -102,8 +102,8 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// Returns the kind of workload whose rules the target's pods follow. Those of an Argo Rollout belong to ReplicaSets
-    /// that are named like a Deployment's.
+    /// Returns the kind of workload whose rules the target's pods follow. Those of an Argo Rollout belong to
+    /// ReplicaSets that are named like a Deployment's.
     pub(crate) fn shape_of_pods(&self) -> Shape {
         let ScaleTargetRef { api_version, kind, .. } = &self.reference;
         if api_version.starts_with("argoproj.io/") && kind == "Rollout" {
@@ -402,7 +402,7 @@ fn note_readiness(
     rollout: Option<Rollout>,
     now: Timestamp,
 ) {
-    let observed = ReadyReplicas {
+    let observed = ReadinessObservation {
         ready: target.ready,
         replicas: target.replicas.unwrap_or_default(),
         template: target.template.as_deref(),

@@ -7,7 +7,7 @@ use autoscaler_core::Failure;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
-use super::probe::{Row, Rows, any_of, row};
+use super::probe::{Rows, row, short_list_matcher};
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, offset_text};
 use crate::prometheus::Prometheus;
@@ -25,9 +25,11 @@ pub(crate) struct Jobs {
     pub names: BTreeSet<String>,
     /// Those of `names` that have `up` series.
     pub scraped: BTreeSet<String>,
-    /// Whether they have more than [`MAX_OWN_TARGETS`] scrape targets, as when one job scrapes every annotated pod.
-    pub are_large: bool,
-    /// The matcher for their `up` series, unless it would be too long.
+    /// Those of `names` that have more than [`MAX_OWN_TARGETS`] scrape targets, as when one job scrapes every pod.
+    pub large: BTreeSet<String>,
+    /// Whether `matcher` selects more than [`MAX_OWN_TARGETS`] scrape targets.
+    pub has_many_targets: bool,
+    /// The matcher for the `up` series to read. It lists jobs or instances. Without one, the probes read all.
     pub matcher: Option<String>,
 }
 
@@ -35,10 +37,10 @@ impl Jobs {
     /// Returns the selector of these jobs' series that have the metric name `name`.
     pub(crate) fn selector(&self, name: &str) -> String {
         let name = format!("__name__={}", quoted(name));
-        format!(
-            "{{{}}}",
-            Vec::from_iter([name].into_iter().chain(self.matcher.clone())).join(",")
-        )
+        match &self.matcher {
+            Some(matcher) => format!("{{{name},{matcher}}}"),
+            None => format!("{{{name}}}"),
+        }
     }
 
     /// Returns the selector of these jobs' `up` series.
@@ -53,7 +55,7 @@ impl Jobs {
 pub(crate) fn other_jobs_text(leaf: &Leaf, known: &BTreeSet<String>, span: SignedDuration) -> Option<String> {
     let mut leaf = leaf.alone();
     if !known.is_empty() {
-        leaf = leaf.within(&[any_of("job", "!~", known.iter().map(String::as_str))?]);
+        leaf = leaf.within(&[short_list_matcher("job", "!~", known.iter().map(String::as_str))?]);
     }
     let series = leaf.function_over_range("last_over_time", span, SignedDuration::ZERO);
     Some(row(JOBS, &format!("count by (job) ({series})")))
@@ -74,7 +76,7 @@ impl Prometheus {
     /// Counts the scrape targets of these jobs. The response is reused for some minutes.
     pub(super) async fn count_targets(&self, names: BTreeSet<String>, deadline: Instant) -> Result<Jobs, Failure> {
         let mut jobs = Jobs {
-            matcher: any_of("job", "=~", names.iter().map(String::as_str)),
+            matcher: short_list_matcher("job", "=~", names.iter().map(String::as_str)),
             names,
             ..Jobs::default()
         };
@@ -84,8 +86,15 @@ impl Prometheus {
         let text = row(JOBS, &format!("count by (job) ({})", jobs.up(SignedDuration::ZERO))).into();
         let response = self.fetch(RequestKind::PastProbe, &text, deadline).await?;
         let rows = Rows::new(&response)?;
-        let counts: Result<Vec<u64>, Failure> = rows.named(JOBS).map(Row::count).collect();
-        jobs.are_large = counts?.into_iter().fold(0, u64::saturating_add) > MAX_OWN_TARGETS;
+        let mut total: u64 = 0;
+        for row in rows.named(JOBS) {
+            let count = row.count()?;
+            total = total.saturating_add(count);
+            if count > MAX_OWN_TARGETS {
+                jobs.large.insert(row.label("job").to_owned());
+            }
+        }
+        jobs.has_many_targets = total > MAX_OWN_TARGETS;
         jobs.scraped = job_names(&rows);
         Ok(jobs)
     }

@@ -62,10 +62,11 @@ pub(super) async fn find_selector_loss<S: Store>(
     let Selected { scope, current, .. } = selected;
     let knows_pods = context.pod_names.is_some();
     let mut workload = context.workload;
-    let may_be_hidden = workload.stopping > Replicas::ZERO && current.down.is_empty();
-    // Removed pods hide nothing if the pods that lacked data were new, and have been scraped since.
-    if may_be_hidden && store.new_suppliers(scope).await? > 0 {
-        workload.stopping = Replicas::ZERO;
+    let has_just_scaled_down = workload.stopping > Replicas::ZERO && current.down.is_empty();
+    if has_just_scaled_down {
+        // The pods that lacked data may have been new ones, which have been scraped since.
+        let new = Replicas::saturating(store.new_suppliers(scope).await?.into());
+        workload.stopping = workload.stopping.saturating_sub(new);
     }
     let has_every_pod = workload.staying(selected.pods_with_data().len()) >= workload.replicas.get() as usize;
     let may_lack_pods = counts_pods && knows_pods && !(has_every_pod && current.down.is_empty());
@@ -118,8 +119,11 @@ pub(super) async fn find_selector_loss<S: Store>(
     let Some(count) = lacking.as_ref().and_then(Cause::missing_pods) else {
         return Ok(None);
     };
+    if has_just_scaled_down {
+        return Ok(Some(Cause::ChangingPods { count }));
+    }
     // In a long rollout or a drain of nodes, some pod always lacks data, but each only briefly.
-    if may_be_hidden || workload.has_lasting_loss && store.new_suppliers(scope).await? >= count.get().into() {
+    if workload.has_lasting_loss && store.new_suppliers(scope).await? >= count.get().into() {
         return Ok(Some(Cause::ChangingPods { count }));
     }
     Ok(lacking)
@@ -273,8 +277,8 @@ async fn coverage<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
         return Ok(Coverage::Short);
     }
     if lacks_samples(&range) {
-        // Each part must be longer than a scrape interval.
-        let parts = i32::try_from((range.max_samples_before - 1).min(10)).unwrap_or(1);
+        // Each part must be longer than a scrape interval. A gap of a tenth of the range always empties one of 20.
+        let parts = i32::try_from((range.max_samples_before - 1).min(20)).unwrap_or(1);
         if !store.is_replaced(scope, *delay, parts).await? {
             return Ok(Coverage::Short);
         }

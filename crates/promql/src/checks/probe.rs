@@ -38,6 +38,8 @@ const MAX_SHORT_LIST_BYTES: usize = MAX_LIST_BYTES / 3;
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
 /// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
 const SUPPLIER: [&str; 4] = ["job", "instance", "pod", "id"];
+/// The labels of a supplier that stay the same when its container restarts.
+const POD: [&str; 3] = ["job", "instance", "pod"];
 
 /// The probes of one selector.
 #[derive(Debug, Clone, Copy)]
@@ -77,7 +79,7 @@ impl Probe<'_> {
             row("suppliers_before", &suppliers(self.look_back)),
         ];
         let mut down = Vec::new();
-        if !self.jobs.are_large {
+        if !self.jobs.has_many_targets {
             down.push(self.unreachable(NOW));
         }
         down.extend(self.without_backend(NOW));
@@ -93,8 +95,8 @@ impl Probe<'_> {
         rows.join(" or ")
     }
 
-    /// Returns the probe of the scrape targets that are down, which [`Self::current_text`] leaves out for large jobs. It
-    /// is the same for all selectors of these jobs.
+    /// Returns the probe of the scrape targets that are down, which [`Self::current_text`] leaves out for large jobs.
+    /// It is the same for all selectors of these jobs.
     pub(crate) fn down_text(&self) -> String {
         row(DOWN, &self.unreachable(NOW))
     }
@@ -133,8 +135,8 @@ impl Probe<'_> {
     /// Returns matchers that select at least the series of these scrape targets, so that the source does not read hours
     /// of all other series. They list the instances, or the jobs if a shared source has too many targets that are down.
     pub(crate) fn matchers_for(targets: &BTreeSet<ScrapeTarget>) -> Vec<String> {
-        let instances = listing("instance", "=~", targets.iter().map(|it| it.instance.as_str()));
-        let jobs = listing("job", "=~", targets.iter().map(|it| it.job.as_str()));
+        let instances = list_matcher("instance", "=~", targets.iter().map(|it| it.instance.as_str()));
+        let jobs = list_matcher("job", "=~", targets.iter().map(|it| it.job.as_str()));
         Vec::from_iter([instances, jobs].into_iter().find(|it| it.len() <= MAX_LIST_BYTES))
     }
 
@@ -475,8 +477,8 @@ impl Probe<'_> {
         Some(row("resumed", &self.by("count", &[], &resumed)))
     }
 
-    /// Returns the probe that has a result if each of the range's `parts` has a sample, and no series of the newest part
-    /// is older than the range.
+    /// Returns the probe that has a result if each of the range's `parts` has a sample, and no series of the newest
+    /// part is older than the range.
     pub(crate) fn replaced_text(&self, parts: i32) -> Option<String> {
         let range = self.leaf.range?;
         let part = range.checked_div(parts)?;
@@ -494,9 +496,12 @@ impl Probe<'_> {
         let earlier = self
             .leaf
             .function_over_range("last_over_time", LOOKBACK_DELTA * 2, NEW_FOR);
-        let earlier = self.by("count", &SUPPLIER, &earlier);
-        let current = self.by("count", &SUPPLIER, &self.leaf.instant(NOW));
-        row("new", &self.by("count", &[], &format!("{current} unless {earlier}")))
+        let earlier = self.by("count", &POD, &earlier);
+        let current = self.by("count", &POD, &self.leaf.instant(NOW));
+        let new = self.by("count", &[], &format!("{current} unless {earlier}"));
+        // If the source had no series at all, it may have lost its past.
+        let any = self.by("count", &[], &self.leaf.instant(NEW_FOR));
+        row("new", &format!("{new} and {any}"))
     }
 
     /// Returns the probe that counts the series within `span` that name a pod of the target, or no pod at all.
@@ -517,14 +522,18 @@ impl Probe<'_> {
 }
 
 /// Returns a matcher that lists these values of a label, with the operator `=~` or `!~`.
-fn listing<'a>(name: &str, operator: &str, values: impl Iterator<Item = &'a str>) -> String {
+fn list_matcher<'a>(name: &str, operator: &str, values: impl Iterator<Item = &'a str>) -> String {
     let values: BTreeSet<String> = values.map(escaped).collect();
     format!("{name}{operator}{}", quoted(&Vec::from_iter(values).join("|")))
 }
 
-/// Like [`listing`], but returns `None` if the matcher is too long for a probe of `up` series.
-pub(crate) fn any_of<'a>(name: &str, operator: &str, values: impl Iterator<Item = &'a str>) -> Option<String> {
-    Some(listing(name, operator, values)).filter(|matcher| matcher.len() <= MAX_SHORT_LIST_BYTES)
+/// Like [`list_matcher`], but returns `None` if the matcher is too long for a probe of `up` series.
+pub(crate) fn short_list_matcher<'a>(
+    name: &str,
+    operator: &str,
+    values: impl Iterator<Item = &'a str>,
+) -> Option<String> {
+    Some(list_matcher(name, operator, values)).filter(|matcher| matcher.len() <= MAX_SHORT_LIST_BYTES)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use super::jobs::{Jobs, current_jobs_text, job_names, other_jobs_text};
-use super::probe::{OwnPods, Probe, Rows, any_of, matchers, per_pod_matchers};
+use super::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
 use super::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
@@ -196,7 +196,7 @@ impl<'a> Probes<'a> {
             scope.jobs = self.prometheus.count_targets(names, self.deadline).await?;
             responses = vec![self.fetch(&scope, text).await?];
         }
-        if scope.jobs.are_large {
+        if scope.jobs.has_many_targets {
             let current = self.probe(&scope).current(&Rows::of_all(&responses)?)?;
             responses.extend(self.down_in_large_jobs(&scope, &current).await?);
         }
@@ -218,7 +218,7 @@ impl<'a> Probes<'a> {
         let mut responses = vec![self.noting_warnings(shared)];
         if current.suppliers != current.suppliers_before {
             let own = self.with_own_targets(scope.clone()).await?;
-            if !own.jobs.are_large {
+            if !own.jobs.has_many_targets {
                 responses.push(self.fetch(&own, |probe| Some(probe.down_text())).await?);
             }
         }
@@ -227,14 +227,14 @@ impl<'a> Probes<'a> {
 
     /// Confines `up` in large jobs to the scrape targets that had series within the lookback, if they can be listed.
     async fn with_own_targets(&self, mut scope: Scope) -> Result<Scope, Failure> {
-        if scope.jobs.are_large {
+        if scope.jobs.has_many_targets {
             let response = self.fetch(&scope, |probe| Some(probe.targets_text())).await?;
             let rows = Rows::new(&response)?;
             let instances = rows.named("targets").map(|row| row.label("instance"));
-            if let Some(matcher) = any_of("instance", "=~", instances) {
+            if let Some(matcher) = short_list_matcher("instance", "=~", instances) {
                 scope = scope.unshared();
                 scope.jobs.matcher = Some(matcher);
-                scope.jobs.are_large = false;
+                scope.jobs.has_many_targets = false;
             }
         }
         Ok(scope)

@@ -9,7 +9,7 @@ use super::{ProbeContext, ReadinessLoss};
 
 /// The Ready replicas of a target at one evaluation.
 #[derive(Debug, Clone, Copy)]
-pub struct ReadyReplicas<'a> {
+pub struct ReadinessObservation<'a> {
     /// The target's `status.readyReplicas`, if it has that field.
     pub ready: Option<Replicas>,
     /// The target's `spec.replicas`.
@@ -22,7 +22,7 @@ pub struct ReadyReplicas<'a> {
     pub now: Timestamp,
 }
 
-impl ReadyReplicas<'_> {
+impl ReadinessObservation<'_> {
     /// Updates both states, or resets one that no metric needs. `queries` has the settings and the lookback of each
     /// query.
     ///

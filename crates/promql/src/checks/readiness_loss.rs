@@ -1,5 +1,5 @@
-//! Tracks how few replicas were Ready, until their recovery has left every query's lookback (R2). An unready pod gets no
-//! requests, so its series show no load.
+//! Tracks how few replicas were Ready, until their recovery has left every query's lookback (R2). An unready pod gets
+//! no requests, so its series show no load.
 //!
 //! Unlike [`Readiness`](autoscaler_core::history::Readiness), the state of R8, this one outlasts a change of the pod
 //! template, because users restart a workload that is down.
@@ -33,8 +33,9 @@ pub struct ReadinessLoss {
 }
 
 impl ReadinessLoss {
-    /// Restores the state from `status.readinessLoss` and `status.notReadySince`. If the status has neither, all replicas
-    /// were Ready. So an outage also counts if it began while no operator ran.
+    /// Restores the state from `status.readinessLoss`, and then sets `history.had_outage`. Without that field, the peak
+    /// is the stored one of R8, or else the replica count if all replicas were Ready. So an outage also counts if it
+    /// began while no operator ran.
     pub fn resume(
         stored: Option<&str>,
         not_ready_since: Option<Timestamp>,
@@ -50,10 +51,11 @@ impl ReadinessLoss {
         }
         let may_have_new_pods =
             not_ready_since.is_some() || history.changes.have_replicas_come(UNREPORTED_SHORTAGE, now);
-        if may_have_new_pods || !history.acting {
-            return Self::default();
-        }
-        let replicas = history.last_replicas.unwrap_or_default();
+        let replicas = if may_have_new_pods || !history.acting {
+            history.readiness.peak()
+        } else {
+            history.last_replicas.unwrap_or_default()
+        };
         Self {
             peak: replicas,
             ready: replicas,
@@ -81,6 +83,7 @@ impl ReadinessLoss {
         if self.ready < self.peak {
             self.recoveries.push((self.ready, now));
         }
+        let has_risen = ready > self.ready;
         // Surge pods and removed pods never count.
         self.peak = self.peak.max(ready).min(replicas);
         self.ready = ready.min(self.peak);
@@ -94,8 +97,8 @@ impl ReadinessLoss {
             self.recoveries[CAPACITY - 1].1 = now;
         }
 
-        // A rolling update takes a part of the pods away for as long as it lasts.
-        let is_planned = is_in_rollout && self.unready() <= self.ready;
+        // A rolling update or a drain of nodes takes a part of the pods away for as long as it lasts.
+        let is_planned = (is_in_rollout || has_risen) && self.is_half_ready();
         if self.ready == self.peak || is_planned {
             self.unready_since = None;
         } else {
@@ -117,9 +120,14 @@ impl ReadinessLoss {
     }
 
     /// Returns the number of unready replicas, if there have been some for [`FAULT_DELAY`] without a break.
-    pub(super) fn lasting(&self) -> Option<Replicas> {
+    pub(super) fn stuck(&self) -> Option<Replicas> {
         let since = self.unready_since?;
         (self.observed.duration_since(since) >= FAULT_DELAY).then(|| self.unready())
+    }
+
+    /// Returns whether at least half of the replicas are Ready. Routine work takes no more away.
+    pub(super) fn is_half_ready(&self) -> bool {
+        self.unready() <= self.ready
     }
 
     fn unready(&self) -> Replicas {
@@ -127,7 +135,7 @@ impl ReadinessLoss {
     }
 
     fn below_peak(&self, count: Replicas) -> Replicas {
-        Replicas::new(self.peak.get().saturating_sub(count.get()))
+        self.peak.saturating_sub(count)
     }
 
     /// Encodes the state for `status.readinessLoss`, such as `10 2 8@1795348000000`: the peak, and how far below it the
@@ -241,10 +249,11 @@ mod tests {
                 let (ready, replicas) = (Some(Replicas::new(*ready)), Replicas::new(10));
                 loss.observe(ready, replicas, is_in_rollout, Some(LOOK_BACK), at(minute * 60));
             }
-            loss.lasting().map(Replicas::get)
+            loss.stuck().map(Replicas::get)
         };
         assert_eq!(lasting(&[10, 2, 2], false), None);
-        assert_eq!(lasting(&[10, 2, 9, 7], false), Some(3));
+        assert_eq!(lasting(&[10, 2, 4, 3], false), Some(7));
+        assert_eq!(lasting(&[10, 7, 8, 7, 7], false), None);
         assert_eq!(lasting(&[10, 2, 10, 2, 2], false), None);
         assert_eq!(lasting(&[10, 7, 7, 7], true), None);
         assert_eq!(lasting(&[10, 2, 2, 2], true), Some(8));
@@ -263,6 +272,19 @@ mod tests {
             resumed.see(None, 10, at(30));
             assert_eq!(resumed.fewest(), fewest);
         }
+    }
+
+    #[test]
+    fn r8_replicas_that_failed_before_a_change_of_leader_have_started() {
+        let mut history = History::default();
+        for ready in [10, 2] {
+            history
+                .readiness
+                .observe("a", Replicas::new(ready), Replicas::new(10), at(0));
+        }
+        let mut loss = ReadinessLoss::resume(None, Some(at(0)), &mut history, at(30));
+        loss.see(Some(2), 10, at(30));
+        assert_eq!(loss.started(), Some(Replicas::new(10)));
     }
 
     #[test]

@@ -90,31 +90,32 @@ pub(super) async fn unready_replicas<S: Store>(
         }
     }
     let Some(scope) = supplied else { return Ok(None) };
+    let Some(stuck) = context.readiness_loss.stuck() else {
+        return Ok(Some(Cause::UnreadyReplicas { count }));
+    };
     // While nodes are drained, some replica is always unready, but each only briefly.
-    if let Some(unready) = context.readiness_loss.lasting()
-        && store.new_suppliers(scope).await? < unready.get().into()
-    {
-        return Ok(Some(Cause::StuckReplicas { count }));
+    if context.readiness_loss.is_half_ready() && store.new_suppliers(scope).await? >= stuck.get().into() {
+        return Ok(Some(Cause::UnreadyReplicas { count }));
     }
-    Ok(Some(Cause::UnreadyReplicas { count }))
+    Ok(Some(Cause::StuckReplicas { count }))
 }
 
 /// Reports the replicas that were unready within the lookback of a query that cannot be probed.
 pub(super) fn unready_replicas_without_probe(look_back: SignedDuration, context: &ProbeContext) -> Option<Cause> {
     let count = unready_within(look_back, context);
-    match context.readiness_loss.lasting() {
-        _ if count == Replicas::ZERO => None,
-        Some(_) => Some(Cause::StuckReplicas { count }),
-        None => Some(Cause::UnreadyReplicas { count }),
+    if count == Replicas::ZERO {
+        None
+    } else if context.readiness_loss.stuck().is_some() {
+        Some(Cause::StuckReplicas { count })
+    } else {
+        Some(Cause::UnreadyReplicas { count })
     }
 }
 
 /// Returns the replica count less the fewest Ready replicas of the last `period`, or 0 if no lock applies.
 fn unready_within(period: SignedDuration, context: &ProbeContext) -> Replicas {
     match context.readiness_loss.fewest_ready(period) {
-        Some(fewest) if context.can_estimate => {
-            Replicas::new(context.workload.replicas.get().saturating_sub(fewest.get()))
-        }
+        Some(fewest) if context.can_estimate => context.workload.replicas.saturating_sub(fewest),
         Some(_) | None => Replicas::ZERO,
     }
 }

@@ -156,8 +156,8 @@ impl Check<'_> {
             return Ok(Origin::NoSeries);
         }
         let names = series.iter().map(|row| row.label("job").to_owned()).collect();
-        let are_large = self.prometheus.count_targets(names, self.deadline).await?.are_large;
-        let text = self.jobs_text(leaf, series, are_large).into();
+        let large = self.prometheus.count_targets(names, self.deadline).await?.large;
+        let text = self.jobs_text(leaf, series, &large).into();
         let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
         let rows = Rows::new(&response)?;
         let jobs = |name| rows.named(name).map(|row| row.label("job")).collect::<BTreeSet<_>>();
@@ -191,8 +191,8 @@ impl Check<'_> {
     /// Returns a probe about the scrape jobs of these series. It finds which jobs were scraped, which have a scrape
     /// target that is up, and which of the relevant scrape targets still exist.
     ///
-    /// If the jobs `are_large`, it reads only the relevant scrape targets. Some of the others are always up.
-    fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>], are_large: bool) -> String {
+    /// Of the `large` jobs it reads only the relevant scrape targets, because some of the others are always up.
+    fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>], large: &BTreeSet<String>) -> String {
         let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
         let own = any_of(self.addresses.iter().map(String::as_str).collect());
@@ -200,8 +200,11 @@ impl Check<'_> {
         let jobs = format!("job=~{}", quoted(&of_series("job")));
         let relevant = format!("up{{{jobs},instance=~{instances}}}");
         let mut rows = vec![row("targets", &format!("count by (job, instance) ({relevant})"))];
-        let up = if are_large { relevant } else { format!("up{{{jobs}}}") };
-        if !are_large {
+        let mut small: BTreeSet<_> = series.iter().map(|row| row.label("job")).collect();
+        small.retain(|job| !large.contains(*job));
+        let mut up = relevant;
+        if !small.is_empty() {
+            up = format!("up{{job=~{}}}", quoted(&any_of(small)));
             let history = HISTORY.as_secs();
             rows.push(row(
                 "scraped",

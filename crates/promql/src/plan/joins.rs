@@ -18,8 +18,8 @@ use super::rewrite::Shiftable;
 /// them wherever it uses the selector. If one is omitted, the probe only checks more series than necessary.
 const MAX_PARTNER_BYTES: usize = 512;
 
-/// The labels that Prometheus' feature `type-and-unit-labels` adds. Functions drop them like the metric name, but vector
-/// matching does not ignore them.
+/// The labels that Prometheus' feature `type-and-unit-labels` adds. Functions drop them like the metric name, but
+/// vector matching does not ignore them.
 const METADATA_LABELS: [&str; 2] = ["__type__", "__unit__"];
 
 /// The operator that matches a series with a function's result for it, despite [`METADATA_LABELS`].

@@ -200,7 +200,7 @@ impl Monitored {
         self.operator.warns
     }
 
-    fn starting_pods(&self) -> usize {
+    pub(super) fn starting_pods(&self) -> usize {
         self.pods.iter().filter(|pod| self.now < pod.ready_at).count()
     }
 

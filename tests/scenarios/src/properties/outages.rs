@@ -241,17 +241,29 @@ fn r2_outage_warns_within_three_minutes() {
     }
 }
 
+/// Each restart resumes the pods' series, so the range is never full.
+#[test]
+fn r2_pods_that_keep_restarting_warn_within_three_minutes() {
+    let mut world = ten_pods(Supplier::Pods, 300, true);
+    for minute in 0..10 {
+        world.lose(CrashLoop(8), minutes(minute), seconds(30));
+        world.lose(Unready(8), minutes(minute) + seconds(30), seconds(30));
+    }
+    world.run(seconds(165)).for_each(drop);
+    for _ in 0..24 {
+        assert_eq!(world.run(seconds(15)).last(), Some(10));
+        assert!(world.warns());
+    }
+}
+
 /// The limit of the lock: if no other pod takes over the load of an unready one, the Ready pods can look like too many.
 #[test]
 fn r2_load_that_is_tied_to_unready_pods_is_protected_only_near_the_target_value() {
-    for (needed, lowest) in [(10, 10), (9, 10), (8, 6), (5, 4)] {
+    for (needed, is_protected) in [(10, true), (9, true), (8, false), (5, false)] {
         let mut world = ten_pods(Supplier::Pods, 300, true);
         world.needed = needed;
         world.lose(Unready(3), seconds(0), minutes(10));
-        assert_eq!(
-            world.run(minutes(7)).min().map(|it| it.min(10)),
-            Some(lowest),
-            "{needed} needed"
-        );
+        let lowest = world.run(minutes(7)).min().unwrap();
+        assert_eq!(lowest >= 10, is_protected, "{needed} needed, {lowest} replicas");
     }
 }

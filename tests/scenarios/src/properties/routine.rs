@@ -57,17 +57,28 @@ fn setup() -> impl Strategy<Value = Setup> {
 /// Returns the time from the fall until the scale-down is due: the range, the window with its tenth, one lookback, and
 /// the scrapes and evaluations that show them.
 fn due(setup: &Setup) -> SignedDuration {
-    let look_back = setup.range.unwrap_or_default().max(minutes(2));
-    setup.range.unwrap_or_default() + setup.window * 11 / 10 + look_back + setup.scrape * 2 + INTERVAL * 2
+    setup.range.unwrap_or_default() + setup.window * 11 / 10 + look_back(setup) + setup.scrape * 2 + INTERVAL * 2
 }
 
-/// Runs a day on which the load falls to that of `needed` replicas. Returns the count when the scale-down is due, and
-/// whether any evaluation has warned.
-fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> (u32, bool) {
+fn look_back(setup: &Setup) -> SignedDuration {
+    setup.range.unwrap_or_default().max(minutes(2))
+}
+
+/// The outcome of a day, when the scale-down is due.
+#[derive(Debug)]
+struct Day {
+    lowest: u32,
+    has_warned: bool,
+    /// Whether several pods were away at a time within the last lookback.
+    had_several_away: bool,
+}
+
+/// Runs a day on which the load falls to that of `needed` replicas.
+fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> Day {
     let mut world = Monitored::new(setup, before, minutes(20), true);
     world.run(minutes(6)).for_each(drop);
     let end = routine.falls_at + i32::try_from(due(setup).as_secs() / INTERVAL.as_secs()).unwrap();
-    let (mut lowest, mut has_warned) = (before, false);
+    let (mut lowest, mut has_warned, mut had_several_away) = (before, false, false);
     for evaluation in 0..=end {
         let is_due = |every: Option<i32>| every.is_some_and(|every| evaluation % every == 0);
         if evaluation == routine.falls_at {
@@ -79,17 +90,22 @@ fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> (u32, bool)
         if is_due(routine.evict_every) {
             world.evict(if routine.evicts_a_quarter { world.quarter() } else { 1 });
         }
+        let is_recent = INTERVAL * (end - evaluation) <= look_back(setup) + setup.scrape + INTERVAL * 2;
+        had_several_away |= is_recent && world.starting_pods() > 1;
         lowest = world.run(INTERVAL).fold(lowest, Ord::min);
         has_warned |= world.warns();
     }
-    (lowest, has_warned)
+    Day {
+        lowest,
+        has_warned,
+        had_several_away,
+    }
 }
 
-/// Returns whether the lock for unready replicas may keep `replicas`. It does if several pods are away at a time, and the
+/// Returns whether the lock for unready replicas may still apply. It does if several pods were just away, and the
 /// others are about as many as the load needs. R2 states that limit.
-fn may_stay_locked(routine: Routine, replicas: u32, needed: u32) -> bool {
-    let has_quarter_away = routine.deploy_every.is_some() || routine.evict_every.is_some() && routine.evicts_a_quarter;
-    has_quarter_away && replicas - replicas / 4 <= needed + 1
+fn may_stay_locked(day: &Day, needed: u32) -> bool {
+    day.had_several_away && day.lowest - day.lowest / 4 <= needed + 1
 }
 
 proptest! {
@@ -102,9 +118,9 @@ proptest! {
         routine in routine(),
         (before, needed) in select(vec![(12, 3), (12, 4), (12, 7), (12, 10), (8, 3), (8, 7), (5, 3), (20, 5)]),
     ) {
-        let (lowest, has_warned) = run(&setup, routine, before, needed);
-        prop_assert!(!has_warned);
-        prop_assert!(lowest <= needed + 1 || may_stay_locked(routine, lowest, needed), "{lowest} replicas");
+        let day = run(&setup, routine, before, needed);
+        prop_assert!(!day.has_warned);
+        prop_assert!(day.lowest <= needed + 1 || may_stay_locked(&day, needed), "{day:?}");
     }
 }
 
@@ -130,8 +146,8 @@ fn r2_fall_scales_down_without_a_warning_on_an_ordinary_day(
         evicts_a_quarter: true,
         falls_at: 2,
     };
-    let (lowest, has_warned) = run(&setup, routine, 12, 4);
-    assert!((4..=most).contains(&lowest) && !has_warned, "{lowest}, {has_warned}");
+    let day = run(&setup, routine, 12, 4);
+    assert!((4..=most).contains(&day.lowest) && !day.has_warned, "{day:?}");
 }
 
 /// No single series fills a range after a rolling update, but the old and the new ones do together.
@@ -165,5 +181,6 @@ fn r2_first_requests_of_new_pods_cause_no_scale_down_below_the_need() {
         evicts_a_quarter: false,
         falls_at: 31,
     };
-    assert_eq!(run(&setup, routine, 20, 12), (12, false));
+    let day = run(&setup, routine, 20, 12);
+    assert_eq!((day.lowest, day.has_warned), (12, false));
 }

@@ -13,7 +13,7 @@ fn jobs(name: &str) -> Jobs {
     Jobs {
         names: [name.to_owned()].into(),
         scraped: [name.to_owned()].into(),
-        matcher: any_of("job", "=~", [name].into_iter()),
+        matcher: short_list_matcher("job", "=~", [name].into_iter()),
         ..Jobs::default()
     }
 }
