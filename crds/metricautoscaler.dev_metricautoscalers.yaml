@@ -1065,8 +1065,7 @@ spec:
               readinessLoss:
                 description: >-
                   The replicas that turned unready, and their recent recoveries, in a compact
-                  format. A scale-down counts them as fully loaded, even after a restart of the
-                  operator.
+                  format. They can block a scale-down, even after a restart of the operator.
                 type: string
                 maxLength: 256
               rebalance:
@@ -2983,8 +2982,7 @@ spec:
               readinessLoss:
                 description: >-
                   The replicas that turned unready, and their recent recoveries, in a compact
-                  format. A scale-down counts them as fully loaded, even after a restart of the
-                  operator.
+                  format. They can block a scale-down, even after a restart of the operator.
                 type: string
                 maxLength: 256
               rebalance:

@@ -37,6 +37,7 @@ use crate::{Direction, Policy, Replicas, Seconds};
 
 /// The history of one autoscaler. It is valid for one target, identified by its UID.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each belongs to another rule")]
 pub struct History {
     /// The replica count at the last evaluation. A different count now means an external change (R14, R15).
     pub last_replicas: Option<Replicas>,

@@ -340,7 +340,7 @@ async fn replica_set_owned_by_a_deployment_is_not_scaled() {
     assert_eq!(env.replicas("ReplicaSet", &name).await, 2);
 }
 
-/// The controller of a LeaderWorkerSet does that. The operator cannot tell the pods of such a kind by their names.
+/// The controller of a `LeaderWorkerSet` does that. The operator cannot tell the pods of such a kind by their names.
 #[tokio::test]
 async fn r2_outage_does_not_shrink_a_custom_resource_that_then_omits_its_ready_replicas() {
     let env = TestEnv::new("omitted").await;

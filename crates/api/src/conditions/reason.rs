@@ -275,14 +275,11 @@ reasons! {
     /// A metric's data had a gap. The value is too low while the range of the query, such as `[5m]`, still includes the
     /// gap. During that time the target does not scale down.
     DATA_GAP = "DataGap", LIMITED, "Wait until status.nextChangeTime.";
-    /// The operator waits for samples, which is normal:
-    ///
-    /// - After a deploy, an eviction or a scale-up, pods were unready or have not been scraped yet.
-    /// - The samples do not fill the query's range yet, or a scrape target has only just gone down.
-    /// - The range of a perPod query still includes time before the last scale-down, or before another writer's change.
-    /// - The range of a latency query still includes time before the last scale-up, and the samples since then do not
-    ///   call for another.
-    /// - A leaving member has stopped, so its samples are missing.
+    /// The operator waits for samples, which is normal. After a deploy, an eviction or a scale-up, pods were unready or
+    /// have not been scraped yet. Or the samples do not fill the query's range yet, or a scrape target has only just
+    /// gone down. Or the range of a perPod query still includes time before the last scale-down, or before another
+    /// writer's change. Or the range of a latency query still includes time before the last scale-up, and the samples
+    /// since then do not call for another. Or a leaving member has stopped, so its samples are missing.
     AWAITING_SAMPLES = "AwaitingSamples", LIMITED, "Wait. The message or status.nextChangeTime says until when.";
     /// The cooldown after the last change has not passed.
     COOLING_DOWN = "CoolingDown", LIMITED, "Wait until status.nextChangeTime, or shorten spec.cooldown.";

@@ -45,7 +45,9 @@ impl Pipeline<'_> {
     /// Removes the findings about unready and new pods from the trail, and returns the one with the highest floor.
     fn take_strictest_finding(&mut self, proposal: Replicas) -> Option<(Replicas, Finding)> {
         let findings = &mut self.trail.findings;
-        let taken = Vec::from_iter(findings.extract_if(.., |it| it.cause.is_about_unready_or_new_pods()));
+        let taken: Vec<_> = findings
+            .extract_if(.., |it| it.cause.is_about_unready_or_new_pods())
+            .collect();
         let floors = taken.into_iter().map(|it| (self.floor_of(&it, proposal), it));
         floors.max_by_key(|(floor, it)| (*floor, it.cause.is_stuck()))
     }

@@ -7,48 +7,14 @@ use autoscaler_core::Failure;
 use jiff::SignedDuration;
 use tokio::time::Instant;
 
-use super::probe::{Rows, row, short_list_matcher};
+use super::probe::{JOBS, Jobs, Rows, row, short_list_matcher};
 use crate::observer::RequestKind;
-use crate::plan::{Leaf, offset_text};
+use crate::plan::Leaf;
 use crate::prometheus::Prometheus;
 use crate::quoting::quoted;
 
 /// The most scrape targets whose `up` series each autoscaler reads for itself.
 const MAX_OWN_TARGETS: u64 = 200;
-
-/// The row of the jobs that a probe has found.
-pub(super) const JOBS: &str = "jobs";
-
-/// Some scrape jobs.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Jobs {
-    pub names: BTreeSet<String>,
-    /// Those of `names` that have `up` series.
-    pub scraped: BTreeSet<String>,
-    /// Those of `names` that have more than [`MAX_OWN_TARGETS`] scrape targets, as when one job scrapes every pod.
-    pub large: BTreeSet<String>,
-    /// Whether `matcher` selects more than [`MAX_OWN_TARGETS`] scrape targets.
-    pub has_many_targets: bool,
-    /// The matcher for the `up` series to read. It lists jobs or instances. Without one, the probes read all.
-    pub matcher: Option<String>,
-}
-
-impl Jobs {
-    /// Returns the selector of these jobs' series that have the metric name `name`.
-    pub(crate) fn selector(&self, name: &str) -> String {
-        let name = format!("__name__={}", quoted(name));
-        match &self.matcher {
-            Some(matcher) => format!("{{{name},{matcher}}}"),
-            None => format!("{{{name}}}"),
-        }
-    }
-
-    /// Returns the selector of these jobs' `up` series.
-    pub(crate) fn up(&self, offset: SignedDuration) -> String {
-        let matcher = self.matcher.as_ref().map(|matcher| format!("{{{matcher}}}"));
-        format!("up{}{}", matcher.unwrap_or_default(), offset_text(offset))
-    }
-}
 
 /// Returns the probe of the jobs other than `known` that had series within `span`. It usually reads no sample. Returns
 /// `None` if there are too many to list, in which case the probes read all jobs anyway.

@@ -12,7 +12,6 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::checks::NEW_FOR;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
-use crate::checks::jobs::{JOBS, Jobs};
 use crate::plan::{AND_SAME_SERIES, LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
@@ -20,11 +19,13 @@ use crate::response::{Answer, Pick};
 mod interval;
 mod pods;
 mod rows;
+mod up;
 
 pub(crate) use interval::scrape_intervals;
 pub(crate) use pods::{OwnPods, matchers, per_pod_matchers};
 use rows::{ROW, SAMPLES, malformed};
 pub(crate) use rows::{Row, Rows, row};
+pub(crate) use up::{JOBS, Jobs};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
 /// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group.
@@ -442,7 +443,7 @@ impl Probe<'_> {
     /// scrape the target, and above 0 if its exporter reports that its backend is down.
     fn down(&self, ago: SignedDuration) -> String {
         let parts = [self.unreachable(ago)].into_iter().chain(self.without_backend(ago));
-        format!("({})", Vec::from_iter(parts).join(" or "))
+        format!("({})", parts.collect::<Vec<_>>().join(" or "))
     }
 
     fn unreachable(&self, ago: SignedDuration) -> String {
@@ -484,7 +485,7 @@ impl Probe<'_> {
         let part = range.checked_div(parts)?;
         let samples = |range, ago| self.leaf.function_over_range("count_over_time", range, ago);
         let covered = (0..parts).map(|index| self.by("count", &[], &samples(part, part * index)));
-        let covered = Vec::from_iter(covered).join(" and ");
+        let covered = covered.collect::<Vec<_>>().join(" and ");
         let older = format!("{} and {}", samples(part, NOW), samples(range, range));
         let older = self.by("count", &[], &older);
         Some(row("replaced", &format!("({covered}) unless {older}")))
@@ -511,7 +512,7 @@ impl Probe<'_> {
             let leaf = self.leaf.alone().within(&matchers);
             self.by("count", &[], &leaf.function_over_range("last_over_time", span, NOW))
         });
-        Some(row("maybe_own", &Vec::from_iter(counts).join(" or ")))
+        Some(row("maybe_own", &counts.collect::<Vec<_>>().join(" or ")))
     }
 
     /// Returns PromQL for the series that existed at any of these offsets.

@@ -11,8 +11,8 @@ use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use super::jobs::{Jobs, current_jobs_text, job_names, other_jobs_text};
-use super::probe::{OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
+use super::jobs::{current_jobs_text, job_names, other_jobs_text};
+use super::probe::{Jobs, OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
 use super::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
