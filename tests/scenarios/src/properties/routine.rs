@@ -69,8 +69,8 @@ fn look_back(setup: &Setup) -> SignedDuration {
 struct Day {
     lowest: u32,
     has_warned: bool,
-    /// Whether several pods were away at a time within the last lookback.
-    had_several_away: bool,
+    /// Whether up to a quarter of the pods were away at a time within the last lookback.
+    had_quarter_away: bool,
 }
 
 /// Runs a day on which the load falls to that of `needed` replicas.
@@ -78,7 +78,7 @@ fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> Day {
     let mut world = Monitored::new(setup, before, minutes(20), true);
     world.run(minutes(6)).for_each(drop);
     let end = routine.falls_at + i32::try_from(due(setup).as_secs() / INTERVAL.as_secs()).unwrap();
-    let (mut lowest, mut has_warned, mut had_several_away) = (before, false, false);
+    let (mut lowest, mut has_warned, mut had_quarter_away) = (before, false, false);
     for evaluation in 0..=end {
         let is_due = |every: Option<i32>| every.is_some_and(|every| evaluation % every == 0);
         if evaluation == routine.falls_at {
@@ -91,21 +91,22 @@ fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> Day {
             world.evict(if routine.evicts_a_quarter { world.quarter() } else { 1 });
         }
         let is_recent = INTERVAL * (end - evaluation) <= look_back(setup) + setup.scrape + INTERVAL * 2;
-        had_several_away |= is_recent && world.starting_pods() > 1;
+        let has_evicted_a_quarter = routine.evicts_a_quarter && is_due(routine.evict_every);
+        had_quarter_away |= is_recent && (has_evicted_a_quarter || world.starting_pods() > 1);
         lowest = world.run(INTERVAL).fold(lowest, Ord::min);
         has_warned |= world.warns();
     }
     Day {
         lowest,
         has_warned,
-        had_several_away,
+        had_quarter_away,
     }
 }
 
-/// Returns whether the lock for unready replicas may still apply. It does if several pods were just away, and the
-/// others are about as many as the load needs. R2 states that limit.
+/// Returns whether the lock for unready replicas may still apply. It does if a quarter of the pods were just away, and
+/// the others are about as many as the load needs. R2 states that limit.
 fn may_stay_locked(day: &Day, needed: u32) -> bool {
-    day.had_several_away && day.lowest - day.lowest / 4 <= needed + 1
+    day.had_quarter_away && day.lowest - day.lowest / 4 <= needed + 1
 }
 
 proptest! {
