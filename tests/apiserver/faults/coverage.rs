@@ -155,7 +155,16 @@ async fn r2_range_with_too_few_samples_blocks_only_scale_down() {
     let _operator = env.operator().await;
     let workload = SteadyWorkload::in_env(env, "young").with_query(|_| query.to_owned());
     workload.create(workload.spec()).await;
-    assert_scale_down_blocked(&workload, &["180"]).await;
+    // Waiting for a range to fill is normal, so it causes no Warning.
+    let env = &workload.env;
+    let message = env
+        .wait_condition("young", "ScalingLimited", "True", "AwaitingSamples")
+        .await;
+    assert_mentions(&message, &["180"]);
+    workload.assert_held(REPLICAS).await;
+    workload.wait_ready().await;
+    assert_eq!(workload.status().await.current_metrics[0].reading, "Partial");
+    assert!(env.events("young", "ScaleDownBlockedByMetric").await.is_empty());
     workload.env.exporter.set_rate(&requests, 1e6);
     workload.wait_replicas(10).await;
 }
