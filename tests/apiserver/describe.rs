@@ -216,3 +216,23 @@ async fn summary_names_the_remedy_of_each_first_mistake() {
     // The hint does not block scaling.
     env.wait_wanted("Deployment", "quantile", 2).await;
 }
+
+#[tokio::test]
+async fn kubectl_events_and_describe_find_the_events_of_an_autoscaler() {
+    let env = TestEnv::new("events-for").await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
+    let operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    operator.wait_evaluations(2).await;
+    for command in [
+        "describe metricautoscalers.v1alpha1.metricautoscaler.dev web",
+        "describe metricautoscalers.v1beta1.metricautoscaler.dev web",
+        // Last, because this command does not refresh kubectl's cache of short names, which is older than the CRD.
+        "events --for mas/web",
+    ] {
+        let output = env.typed(command, "").await.unwrap();
+        assert!(output.contains("SuccessfulRescale"), "{command}: {output}");
+    }
+}

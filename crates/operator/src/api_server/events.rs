@@ -15,8 +15,8 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::reason;
+use autoscaler_api::{ScaleTargetRef, v1beta1};
 use autoscaler_core::Replicas;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, ObjectReference};
@@ -248,7 +248,8 @@ impl Events {
             type_: Some(event_note.kind.to_owned()),
             message: Some(note),
             involved_object: ObjectReference {
-                api_version: Some(format!("{}/{}", autoscaler_api::GROUP, autoscaler_api::VERSION)),
+                // `kubectl events --for` selects on the preferred version.
+                api_version: Some(format!("{}/{}", autoscaler_api::GROUP, v1beta1::VERSION)),
                 kind: Some(autoscaler_api::KIND.to_owned()),
                 namespace: Some(about.namespace.clone()),
                 name: Some(about.name.clone()),
