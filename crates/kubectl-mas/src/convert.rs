@@ -54,10 +54,12 @@ pub(crate) async fn run(
     if selection.has_files() {
         converter.namespace = cluster.given_namespace();
         let texts = selection.texts(&mut out.warnings)?;
-        let manifests = texts
+        let manifests: Vec<_> = texts
             .iter()
-            .flat_map(|(file, text)| manifest::parse(file, text, "", &mut Vec::new()));
-        converter.filter.resolve_kind(manifests);
+            .flat_map(|(file, text)| manifest::parse(file, text, "", &mut Vec::new()))
+            .collect();
+        converter.filter.resolve_kind(&manifests);
+        converter.warn_of_zero_replicas(&manifests);
         for (file, text) in &texts {
             if texts.len() > 1 {
                 converter.file = format!("{file}, ");
@@ -127,6 +129,21 @@ struct Converter<'a> {
 }
 
 impl Converter<'_> {
+    /// Warns of each target whose manifest has `replicas: 0`, after which KEDA starts the pods again.
+    fn warn_of_zero_replicas(&mut self, manifests: &[Manifest]) {
+        let is_converted =
+            |it: &&Manifest| [HPA, SCALED_OBJECT].contains(&it.kind()) && self.filter.selects(&it.object);
+        for autoscaler in manifests.iter().filter(is_converted) {
+            if let Some(workload) = autoscaler.target_with_zero_replicas(manifests) {
+                let [_, kind, name] = workload.identity();
+                self.out.warnings.push(format!(
+                    "{kind} {name}: {}: before you switch over, remove the field as docs/guide/gitops.md says",
+                    manifest::ZERO_REPLICAS
+                ));
+            }
+        }
+    }
+
     fn text(&mut self, text: &str) {
         for document in documents::split(text) {
             let converted = self.document(&document);

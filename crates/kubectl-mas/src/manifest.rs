@@ -98,6 +98,10 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
     manifests
 }
 
+/// The consequence of `replicas: 0` in the manifest of a target (R25).
+pub(crate) const ZERO_REPLICAS: &str =
+    "each apply of replicas: 0 stops the workload, and a MetricAutoscaler takes that 0 as a pause";
+
 impl From<Value> for Manifest {
     fn from(object: Value) -> Self {
         Self {
@@ -147,6 +151,16 @@ impl Manifest {
             SCALED_OBJECT,
             owner["name"].as_str().unwrap_or_default(),
         ])
+    }
+
+    /// Returns the workload among `manifests` that this autoscaler scales, if applying it sets 0 replicas. One with a
+    /// UID comes from a cluster, and only shows its current count.
+    pub(crate) fn target_with_zero_replicas<'a>(&self, manifests: &'a [Self]) -> Option<&'a Self> {
+        manifests.iter().find(|it| {
+            it.object["spec"]["replicas"] == 0
+                && it.identity() == self.target()
+                && it.object["metadata"]["uid"].is_null()
+        })
     }
 
     /// Returns whether an autoscaler scales its target: it is neither in a dry run, nor paused, nor disabled in both

@@ -179,3 +179,22 @@ async fn converted_kafka_trigger_wakes_on_the_uncapped_lag_and_without_offsets(#
     env.exporter.set(r#"kafka_topic_partitions{topic="orders"}"#, 3.0);
     env.wait_wanted("Deployment", "web", 1).await;
 }
+
+#[tokio::test]
+async fn r25_convert_and_lint_warn_of_a_manifest_with_zero_replicas() {
+    for (replicas, is_warned) in [(0, true), (2, false)] {
+        let trigger = "{type: prometheus, metadata: {serverAddress: a, query: sum(jobs), threshold: '5'}}";
+        let input = format!(
+            "kind: Deployment\nmetadata: {{name: web}}\nspec: {{replicas: {replicas}}}\n---\nkind: ScaledObject\n\
+             metadata: {{name: web}}\nspec: {{scaleTargetRef: {{name: web}}, triggers: [{trigger}]}}\n"
+        );
+        let (code, converted, warnings) = super::mas(&["convert", "-f", "-"], input.as_bytes()).await;
+        assert_eq!((code, warnings.contains("replicas: 0")), (0, is_warned), "{warnings}");
+        let (code, findings, errors) = super::mas(&["lint", "-f", "-"], converted.as_bytes()).await;
+        assert_eq!(
+            (code, findings.contains("replicas: 0")),
+            (0, is_warned),
+            "{findings}{errors}"
+        );
+    }
+}

@@ -212,6 +212,23 @@ async fn patch_of_a_workload_does_not_replace_its_base(#[case] base: &str, #[cas
     assert_eq!(linted(&text).await.len(), count);
 }
 
+#[rstest]
+#[case("Active", 0, Some(Severity::Error))]
+#[case("DryRun", 0, Some(Severity::Warning))]
+#[case("DryRun", 2, None)]
+#[tokio::test]
+async fn r25_zero_replicas_in_a_manifest_are_reported_also_for_a_dry_run(
+    #[case] mode: &str,
+    #[case] replicas: u32,
+    #[case] expected: Option<Severity>,
+) {
+    let workload = format!("kind: Deployment\nmetadata: {{name: web}}\nspec: {{replicas: {replicas}}}");
+    let (found, _) = findings(&format!("{}  mode: {mode}\n---\n{workload}", valid())).await;
+    let severities: Vec<_> = found.iter().map(|it| it.severity).collect();
+    assert_eq!(severities, Vec::from_iter(expected));
+    assert!(found.iter().all(|it| it.to_string().contains("pause")), "{found:?}");
+}
+
 #[tokio::test]
 async fn replicas_beside_an_hpa_and_an_unsubstituted_variable_are_only_warnings() {
     let hpa = format!("{HPA}  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: web}}\n");

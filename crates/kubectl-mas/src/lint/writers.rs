@@ -6,11 +6,10 @@ use autoscaler_api::KIND;
 
 use super::finding::{Finding, Mistake, Rule};
 use super::patches::Bases;
-use crate::manifest::Manifest;
+use crate::manifest::{Manifest, ZERO_REPLICAS};
 
-pub(super) const HAND_OVER: &str = "do not just delete the field, because the next apply would set 1 replica. With plain kubectl \
-    apply, delete it and run kubectl apply set-last-applied -f FILE before you apply again. For server-side apply, \
-    Helm, Flux and Argo CD, follow docs/guide/gitops.md";
+pub(super) const HAND_OVER: &str =
+    "do not just remove the field, because the next apply would set 1 replica: follow docs/guide/gitops.md";
 
 /// Returns each finding with the autoscaler that it concerns.
 pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<(&'a Manifest, Finding)> {
@@ -54,7 +53,7 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
     for workload in manifests
         .iter()
         .filter(is_applied)
-        .filter(|it| it.object["spec"]["replicas"].is_number())
+        .filter(|it| it.object["spec"]["replicas"].is_number() && it.object["spec"]["replicas"] != 0)
     {
         if let Some(writer) = first.get(&workload.identity()) {
             let message = format!(
@@ -62,9 +61,20 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
                 writer.kind(),
                 writer.name()
             );
-            // An HPA corrects the reset, but the operator may refuse to scale (R22).
+            // The user may be content with how an HPA or KEDA corrects the reset.
             let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message).guessed(writer.kind() != KIND);
             findings.push((writer, mistake.better(HAND_OVER.to_owned()).locate(workload)));
+        }
+    }
+    // A dry run counts too, because it is the first step from KEDA, which starts the pods again after such an apply.
+    for autoscaler in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
+        let is_first = first
+            .get(&autoscaler.target())
+            .is_none_or(|writer| std::ptr::eq(*writer, autoscaler));
+        if is_first && let Some(workload) = autoscaler.target_with_zero_replicas(manifests) {
+            let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", ZERO_REPLICAS)
+                .guessed(autoscaler.kind() != KIND || !autoscaler.acts());
+            findings.push((autoscaler, mistake.better(HAND_OVER.to_owned()).locate(workload)));
         }
     }
     findings
