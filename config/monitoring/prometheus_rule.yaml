@@ -54,7 +54,7 @@ spec:
         summary: '{{ $labels.namespace }}/{{ $labels.name }} does not scale; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
     - alert: MetricAutoscalerContended
-      # The autoscaler turns Ready ten minutes after each conflict, so the range must span several conflicts.
+      # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts.
       expr: >-
         max by (namespace, name)
         (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[15m])) == 1

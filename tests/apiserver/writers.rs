@@ -3,7 +3,7 @@
 
 mod autoscalers;
 mod gitops;
-mod handover;
+pub(crate) mod handover;
 pub(crate) mod policies;
 mod races;
 mod users;

@@ -2,6 +2,8 @@
 
 #![deprecated(note = "these data checks mistake irregular data for lost data: use autoscaler_promql::checks")]
 
+mod stand_back;
+
 use std::collections::BTreeSet;
 
 use jiff::SignedDuration;

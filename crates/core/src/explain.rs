@@ -17,6 +17,7 @@ use std::fmt::Write as _;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::decision::{Asked, Basis, LimitCause, Rescale};
+use crate::fight::Fight;
 use crate::history::{Contention, Restoration};
 use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
@@ -300,10 +301,24 @@ pub fn asked(decision: &Decision) -> String {
 }
 
 /// The remedy for a writer that resets `spec.replicas`.
-const STOP_RESETS: &str =
-    "keep that writer from setting spec.replicas or replacing the workload (docs/guide/gitops.md)";
+const STOP_RESETS: &str = "keep that writer from setting spec.replicas or replacing the workload; do not just remove \
+    the field, which can leave one replica, but follow docs/guide/gitops.md";
 
-/// Describes a conflict over `spec.replicas` (R22), with the other writer's name if it is known.
+/// Describes a fight over `spec.replicas` (R22), with the other writer's name if it is known.
+pub fn fight(Fight { contention, delays }: Fight, by: Option<&str>) -> String {
+    let consequence = match delays {
+        Some(Direction::Up) => "scales up only once a minute".to_owned(),
+        Some(Direction::Down) | None => format!("does not scale down until {}", time(contention.until)),
+    };
+    format!(
+        "{} reverted the operator's changes to spec.replicas {} times within ten minutes, so the operator \
+         {consequence}: {STOP_RESETS}",
+        by.unwrap_or("another writer"),
+        contention.reversals,
+    )
+}
+
+/// Describes a conflict that stops all scaling (R22), with the other writer's name if it is known.
 pub fn contended(contention: Contention, by: Option<&str>) -> String {
     format!(
         "{} reverted the operator's changes to spec.replicas {} times within ten minutes, so scaling on metrics is \
@@ -319,8 +334,7 @@ pub fn reset(Rescale { from, to }: Rescale, by: &str) -> String {
     format!("{by} reset spec.replicas from {from} to {to}: if that was not intended, {STOP_RESETS}")
 }
 
-/// Returns the message that announces when the operator will scale up to `minReplicas` despite a conflict (R22). For
-/// example: "1 is below minReplicas (2), which is restored at 2026-11-22T12:00:00Z".
+/// Describes a [`Restoration`]. For example: "1 is below minReplicas (2), which is restored at 2026-11-22T12:00:00Z".
 pub fn restoration(Restoration { change, at }: Restoration) -> String {
     format!("{}, which is restored at {}", corrected(change), time(at))
 }

@@ -26,6 +26,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
+pub(crate) use changes::CONTENTION_SPAN;
 pub use changes::{Change, ChangeCause, Changes, Contention};
 pub use codec::DecodeHistoryError;
 pub use contention::Restoration;
@@ -267,7 +268,7 @@ pub(crate) fn horizon(policy: &Policy) -> SignedDuration {
         .periods(Direction::Up)
         .chain(policy.periods(Direction::Down))
         .map(Seconds::duration)
-        .chain([settle, changes::CONTENTION_SPAN * 3])
+        .chain([settle, CONTENTION_SPAN * 3])
         .max()
         .unwrap_or(settle)
 }

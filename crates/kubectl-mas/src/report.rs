@@ -26,7 +26,11 @@ const CONDITIONS: [ConditionType; 5] = [
 ];
 
 /// The `ScalingLimited` reasons that need the user's attention at once.
-const LIMITS: [&str; 2] = [reason::TOO_MANY_REPLICAS, reason::SCALE_DOWN_BLOCKED_BY_METRIC];
+const LIMITS: [&str; 3] = [
+    reason::TOO_MANY_REPLICAS,
+    reason::SCALE_DOWN_BLOCKED_BY_METRIC,
+    reason::ZERO_REPLICAS_APPLIED,
+];
 
 /// The `ScalingLimited` reasons that usually resolve on their own. They count as a problem only once they have lasted
 /// for the duration `LASTING`.

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use autoscaler_api::Mode;
-use autoscaler_core::history::Restoration;
 use autoscaler_core::{Change, ChangeCause, Decision, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -37,8 +36,6 @@ pub(crate) enum Acted {
     Blocked {
         /// The reason why no decision was possible.
         blocked: Box<Blocked>,
-        /// The result of scaling up to `minReplicas`, which can be due even without a decision.
-        effect: Effect,
     },
 }
 
@@ -63,11 +60,10 @@ pub(crate) enum Effect {
 }
 
 impl Acted {
-    /// Creates the result of a blocked evaluation that wrote nothing.
+    /// Creates the result of a blocked evaluation.
     pub(crate) fn blocked(blocked: Blocked) -> Self {
         Self::Blocked {
             blocked: Box::new(blocked),
-            effect: Effect::Held,
         }
     }
 
@@ -82,7 +78,8 @@ impl Acted {
     /// Returns the result of the scale write.
     pub(crate) fn effect(&self) -> &Effect {
         match self {
-            Self::Decided { effect, .. } | Self::Blocked { effect, .. } => effect,
+            Self::Decided { effect, .. } => effect,
+            Self::Blocked { .. } => &Effect::Held,
         }
     }
 
@@ -95,8 +92,7 @@ impl Acted {
     }
 }
 
-/// Carries out a plan by writing the desired replica count. Without a decision, it only scales up to `minReplicas`, if
-/// that is due.
+/// Carries out a plan by writing the desired replica count.
 pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Plan) -> Acted {
     match plan {
         Plan::Follow(mut decided) => {
@@ -114,23 +110,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
             }
             Acted::Decided { decided, effect }
         }
-        Plan::Blocked(blocked) => {
-            let due = blocked.restoration.filter(|due| due.at <= blocked.now);
-            let effect = match blocked.target.as_ref().zip(due) {
-                Some((target, due)) => {
-                    write(
-                        context,
-                        autoscaler,
-                        target,
-                        attempt_for_restoration(target, due),
-                        Duration::MAX,
-                    )
-                    .await
-                }
-                None => Effect::Held,
-            };
-            Acted::Blocked { blocked, effect }
-        }
+        Plan::Blocked(blocked) => Acted::Blocked { blocked },
     }
 }
 
@@ -154,19 +134,6 @@ fn attempt_for_decision(Decided { decision, seen, .. }: &Decided, (from, to): (R
         at: seen.now,
         why: explain::why(decision, to),
         line: explain::change(decision, to),
-    }
-}
-
-fn attempt_for_restoration(target: &TargetView, Restoration { change, at }: Restoration) -> ScaleAttempt {
-    let why = explain::corrected(change);
-    ScaleAttempt {
-        target_uid: target.uid.clone(),
-        taken_from: None,
-        from: change.from,
-        to: change.to,
-        at,
-        line: explain::line(change, at, "", &why),
-        why,
     }
 }
 

@@ -114,13 +114,8 @@ fn outcome(acted: &Acted) -> EvaluationOutcome {
 
 /// Explains the change to `to` replicas, for the log and the event.
 fn why(acted: &Acted, to: Replicas) -> String {
-    match acted {
-        Acted::Decided { decided, .. } => explain::why(&decided.decision, to),
-        Acted::Blocked { blocked, .. } => {
-            let restored = blocked.restoration.map(|due| explain::corrected(due.change));
-            restored.unwrap_or_default()
-        }
-    }
+    let why = acted.decided().map(|decided| explain::why(&decided.decision, to));
+    why.unwrap_or_default()
 }
 
 /// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
@@ -223,8 +218,7 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     if let Some(decided) = acted.decided()
         && let Some(reset) = status::reset(decided)
     {
-        let message = decided.seen.target.with_ownership_remedy(reset);
-        events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), message));
+        events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), reset));
     }
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
@@ -246,7 +240,7 @@ fn taken_over(autoscaler: &Autoscaler, acted: &Acted) -> Option<EventNote> {
         None => return None,
     };
     let message = format!(
-        "the operator took spec.replicas over from {tool}, whose next apply will fail with a conflict or reset the \
+        "the operator took spec.replicas over from {tool}, whose next apply may fail with a conflict or reset the \
          replica count: {OWNERSHIP_REMEDY}"
     );
     Some(EventNote::condition(

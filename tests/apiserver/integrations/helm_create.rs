@@ -6,12 +6,13 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{counts_until, on_own_plane};
+use crate::plugin::as_admin;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Installs the unchanged chart as the release `web`, and waits for its pods.
 async fn install(name: &str, values: &str, replicas: u32) -> TestEnv {
     let env = on_own_plane(name).await;
-    set_load_of(&env, replicas);
+    set_load_of(&env, replicas.max(1));
     env.shell(&format!(
         "helm create web; mv web chart; helm install web ./chart --set {values}"
     ))
@@ -60,7 +61,7 @@ async fn assert_keeps_pods(env: &TestEnv, script: &str) {
     assert_eq!(env.shell(show).await, before);
 }
 
-/// Follows the remedy of the operator's messages.
+/// Follows the guide's steps for Helm.
 async fn hand_over(env: &TestEnv) {
     let replicas = env.replicas("Deployment", "web").await + 1;
     env.scale_by_hand("Deployment", "web", replicas).await;
@@ -77,7 +78,7 @@ async fn r22_workload_follows_a_rise_and_a_fall_and_upgrades_after_the_remedy() 
     let env = install("rise", "replicaCount=1", 1).await;
     let _operator = env.operator().await;
     autoscale(&env).await;
-    env.wait_condition("web", "Ready", "False", "Contended").await;
+    env.wait_summary_mentions("web", &["helm", "gitops.md"]).await;
     delay_scale_down(&env, 0).await;
     for replicas in [4, 2] {
         set_load_of(&env, replicas);
@@ -97,9 +98,65 @@ async fn r22_remedy_keeps_every_pod_before_the_first_write() {
     let env = install("remedy", "replicaCount=4", 4).await;
     let _operator = env.operator().await;
     autoscale(&env).await;
-    let message = env.wait_condition("web", "Ready", "False", "Contended").await;
-    assert_mentions(&message, &["helm", "one replica"]);
+    let summary = env.wait_summary("web", "Ready", "True", "ValidMetricFound").await;
+    assert_mentions(&summary, &["helm", "gitops.md"]);
     hand_over(&env).await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn r22_release_that_adds_an_autoscaler_passes_and_scales_down_with_replicas_in_the_chart() {
+    let env = install("owned", "replicaCount=5", 5).await;
+    env.set_load(200.0).await;
+    let operator = env.operator().await;
+    let spec = env
+        .default_spec("")
+        .replace("stabilizationWindowSeconds: 0", "stabilizationWindowSeconds: 600");
+    let autoscaler = env.autoscaler_manifest("web", "Deployment", "web", &spec);
+    std::fs::write(env.directory.join("chart/templates/autoscaler.yaml"), autoscaler).unwrap();
+    assert_keeps_pods(&env, "helm upgrade web ./chart --reuse-values --wait").await;
+    env.wait_summary_mentions("web", &["helm", "gitops.md"]).await;
+
+    delay_scale_down(&env, 0).await;
+    assert_eq!(counts_until(&env, "web", 2).await, "5 2");
+    operator.wait_evaluations(2).await;
+    assert_eq!(env.events("web", "ReplicasTakenOver").await.len(), 1);
+    assert_eq!(env.events("web", "Contended").await.len(), 0);
+}
+
+#[rstest]
+#[case::client_side("zero-client", "--server-side=false")]
+#[case::server_side("zero-server", "--server-side=true --force-conflicts")]
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn r25_upgrade_of_a_chart_with_zero_replicas_gets_a_warning_whose_remedy_works(
+    #[case] name: &str,
+    #[case] flags: &str,
+) {
+    let env = install(name, &format!("replicaCount=0 {flags}"), 0).await;
+    env.set_load(600.0).await;
+    let operator = env.operator().await;
+    let metric = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    env.create(&env.beta("Deployment", "web", json!({"minReplicas": 0, "metrics": [metric]})))
+        .await;
+    env.wait_replicas("Deployment", "web", 6).await;
+
+    let upgrade = format!("helm upgrade web ./chart --reuse-values {flags}");
+    env.shell(&upgrade).await;
+    env.wait_condition("web", "ScalingLimited", "True", "ZeroReplicasApplied")
+        .await;
+    operator.wait_evaluations(2).await;
+    let events = env.events("web", "ZeroReplicasApplied").await;
+    assert_eq!(events[0].type_.as_deref(), Some("Warning"));
+    assert_mentions(events[0].message.as_ref().unwrap(), &["helm", "remove replicas"]);
+    assert_mentions(&as_admin(&env, "list --problems").await.1, &["ZeroReplicasApplied"]);
+
+    env.shell(&format!(
+        "sed -i '/ replicas:/d' chart/templates/deployment.yaml; {upgrade}"
+    ))
+    .await;
+    env.wait_replicas("Deployment", "web", 6).await;
+    assert_keeps_pods(&env, &upgrade).await;
 }
 
 const WITH_HPA: &str = "autoscaling.enabled=true,autoscaling.minReplicas=4";

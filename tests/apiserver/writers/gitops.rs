@@ -6,8 +6,8 @@ use acceptance::docs::{marked, spec_of};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::busy_pods::workers::Workers;
 use crate::history::restart::later;
+use crate::plugin::as_admin;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns the manifest of the Deployment `web`. `replicas` is its `replicas` line, which may be empty.
@@ -26,31 +26,28 @@ async fn apply_as_argocd(env: &TestEnv, manifest: &str) {
     assert!(applied.success, "{applied:?}");
 }
 
-const REMEDY: [&str; 4] = ["argocd", "suspend", "one replica", "gitops.md"];
+const REMEDY: [&str; 4] = ["argocd", "do not just remove", "one replica", "gitops.md"];
 
 #[tokio::test]
-async fn r22_operator_does_not_scale_down_while_a_gitops_tool_applies_the_replica_count() {
+async fn r22_applied_count_is_scaled_down_after_the_summary_has_named_the_tool() {
     let env = TestEnv::new("applied").await;
-    env.set_load(200.0).await;
+    env.set_load(400.0).await;
     apply_as_argocd(&env, &manifest(&env, "  replicas: 4\n")).await;
-    let mark = env.mark();
     let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "  mode: DryRun\n").await;
     assert_mentions(&env.wait_summary("web", "Ready", "True", "DryRun").await, &REMEDY);
     env.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    assert_mentions(&env.wait_condition("web", "Ready", "False", "Contended").await, &REMEDY);
-    let summary = env
-        .wait_summary("web", "ScalingLimited", "True", "ScaleDownLimit")
-        .await;
-    assert_mentions(&summary, &["holding at 4", "argocd", "spec.replicas", "Deployment web"]);
-    env.edit("web", json!({"spec": {"maxReplicas": 3}})).await;
-    env.wait_summary_mentions("web", &["holding at 4", "maxReplicas"]).await;
-    operator.wait_evaluations(3).await;
-    assert_eq!(env.scale_writes_since(mark).await, []);
+    let summary = env.wait_summary("web", "Ready", "True", "ValidMetricFound").await;
+    assert_mentions(&summary, &REMEDY);
+    assert_mentions(&summary, &["holding at 4", "spec.replicas", "Deployment web"]);
 
-    env.scale_by_hand("Deployment", "web", 5).await;
+    env.set_load(200.0).await;
     env.wait_wanted("Deployment", "web", 2).await;
-    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    operator.wait_evaluations(2).await;
+    let summary = env.wait_summary("web", "Ready", "True", "ValidMetricFound").await;
+    assert!(!summary.contains("argocd"), "{summary}");
+    assert_eq!(env.events("web", "ReplicasTakenOver").await.len(), 1);
+    assert_eq!(env.events("web", "Contended").await.len(), 0);
     // Applying the manifest without `replicas` does not change the count.
     apply_as_argocd(&env, &manifest(&env, "")).await;
     assert_eq!(env.replicas("Deployment", "web").await, 2);
@@ -62,7 +59,7 @@ async fn r22_applied_count_rises_to_the_minimum_without_a_metric_and_a_warning_n
     apply_as_argocd(&env, &manifest(&env, "  replicas: 1\n")).await;
     let operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
-    env.wait_condition("web", "Ready", "False", "Contended").await;
+    env.wait_summary_mentions("web", &["argocd"]).await;
     for minimum in [2, 3] {
         env.edit("web", json!({"spec": {"minReplicas": minimum}})).await;
         env.wait_wanted("Deployment", "web", minimum).await;
@@ -76,7 +73,7 @@ async fn r22_applied_count_rises_to_the_minimum_without_a_metric_and_a_warning_n
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r22_late_sync_is_corrected_and_constant_syncs_make_the_operator_back_off() {
+async fn r22_late_sync_is_corrected_and_constant_syncs_are_a_conflict() {
     let env = TestEnv::new("forced").await;
     env.set_load(400.0).await;
     let sync = async || {
@@ -98,10 +95,10 @@ async fn r22_late_sync_is_corrected_and_constant_syncs_make_the_operator_back_of
         env.wait_wanted("Deployment", "web", 4).await;
         sync().await;
     }
-    let summary = env.wait_summary("web", "AbleToScale", "False", "Contended").await;
+    let summary = env.wait_summary("web", "Ready", "False", "Contended").await;
     assert_mentions(&summary, &["argocd", "reverted", "one replica"]);
-    operator.wait_evaluations(3).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 2);
+    env.wait_wanted("Deployment", "web", 4).await;
+    operator.wait_evaluations(2).await;
     let resets = env.events("web", "ReplicasReset").await;
     assert_eq!(resets.len(), 2);
     assert_mentions(resets[0].message.as_ref().unwrap(), &REMEDY);
@@ -142,24 +139,60 @@ async fn r22_applied_count_does_not_rise_with_members_or_a_controller(
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r22_applied_count_is_not_scaled_to_zero_and_gets_no_marks() {
+async fn r22_applied_count_is_scaled_to_zero_and_wakes() {
     let env = TestEnv::new("applied-idle").await;
+    env.set_load(0.0).await;
     apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
-    env.give_rights_to_pods().await;
-    let workers = Workers::from_workload(env, "Deployment", &[1, 0]).await;
-    let env = &workers.env;
     let operator = env.operator().await;
-    workers.autoscale(0.0, 3600).await;
-    env.edit(
-        "web",
-        json!({"spec": {"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 0}}}),
-    )
-    .await;
-    env.wait_condition("web", "ScalingLimited", "True", "ScaleDownLimit")
+    env.autoscale("web", "Deployment", "web", "").await;
+    let idle = json!({"spec": {"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 0}}});
+    env.edit("web", idle).await;
+    env.wait_condition("web", "Ready", "True", "Asleep").await;
+    env.set_load(300.0).await;
+    env.wait_wanted("Deployment", "web", 3).await;
+    operator.wait_evaluations(2).await;
+    assert_eq!(env.events("web", "ZeroReplicasApplied").await.len(), 0);
+}
+
+#[rstest]
+#[case::client_side("apply -f -", "kubectl-client-side-apply")]
+#[case::server_side("apply --server-side --force-conflicts --field-manager=flux -f -", "flux")]
+#[tokio::test]
+async fn r25_zero_from_a_manifest_is_a_pause_with_a_warning_and_from_kubectl_scale_without(
+    #[case] apply: &str,
+    #[case] writer: &str,
+) {
+    let env = TestEnv::new("applied-zero").await;
+    env.set_load(600.0).await;
+    let zero = manifest(&env, "  replicas: 0\n");
+    env.typed(apply, &zero).await.unwrap();
+    let operator = env.operator().await;
+    let metric = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    env.create(&env.beta("Deployment", "web", json!({"minReplicas": 0, "metrics": [metric]})))
         .await;
-    operator.wait_evaluations(4).await;
-    assert_eq!(workers.costs().await.into_values().collect::<Vec<_>>(), [None, None]);
-    assert_eq!(env.status("web").await.asleep_since, None);
+    env.wait_wanted("Deployment", "web", 6).await;
+    let problems = async || as_admin(&env, "list --problems").await.1;
+
+    env.typed(apply, &zero).await.unwrap();
+    let summary = env
+        .wait_summary("web", "ScalingLimited", "True", "ZeroReplicasApplied")
+        .await;
+    assert_mentions(&summary, &[writer, "remove replicas"]);
+    env.wait_condition("web", "Ready", "True", "ScalingDisabled").await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(env.replicas("Deployment", "web").await, 0);
+    assert_mentions(&problems().await, &["ZeroReplicasApplied", writer]);
+
+    env.typed(apply, &manifest(&env, "")).await.unwrap();
+    env.wait_wanted("Deployment", "web", 6).await;
+    env.typed("scale deployment web --replicas=0", "").await.unwrap();
+    env.wait_condition("web", "Ready", "True", "ScalingDisabled").await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(problems().await, "");
+    let events = env.events("web", "ZeroReplicasApplied").await;
+    assert_eq!(events.len(), 1);
+    assert_eq!(events[0].type_.as_deref(), Some("Warning"));
+    assert_mentions(events[0].message.as_ref().unwrap(), &[writer, "remove replicas"]);
 }
 
 /// kubectl stands in for Flux, which passes `spec.patches` to Kustomize, and applies the result on the server.
@@ -189,14 +222,7 @@ async fn r22_gitops_tool_that_reapplies_the_current_replica_count_is_not_a_confl
     apply_as_argocd(&env, &manifest(&env, "  replicas: 2\n")).await;
     let _operator = env.operator().await;
     env.autoscale("web", "Deployment", "web", "").await;
-    let message = env.wait_summary("web", "Ready", "False", "Contended").await;
-    assert_mentions(&message, &REMEDY);
-    env.wait_condition("web", "ScalingLimited", "True", "ScaleDownLimit")
-        .await;
-    env.wait_evaluations(3).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 2);
-    env.scale_by_hand("Deployment", "web", 3).await;
-    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    env.wait_wanted("Deployment", "web", 1).await;
     for (load, replicas) in [(500.0, 5), (400.0, 4)] {
         env.set_load(load).await;
         env.wait_wanted("Deployment", "web", replicas).await;
@@ -222,7 +248,7 @@ async fn status_differs_in_its_generation_until_the_operator_has_seen_a_new_auto
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back() {
+async fn r22_owned_target_is_scaled_with_the_opt_out_and_a_fight_names_its_owner() {
     let env = TestEnv::new("owner-check").await;
     env.set_load(500.0).await;
     env.shell("kubectl create configmap owner").await;
@@ -246,8 +272,8 @@ async fn r22_owned_target_is_scaled_with_the_opt_out_until_its_owner_fights_back
         env.shell(r#"kubectl patch deployment web --field-manager=owner -p '{"spec": {"replicas": 2}}'"#)
             .await;
     }
-    // The operator waits a minute before it restores the minimum. After that, the message still names the owner.
-    env.wait_wanted("Deployment", "web", 3).await;
+    // The message still names the owner after the operator's next write.
+    env.wait_wanted("Deployment", "web", 5).await;
     operator.wait_evaluations(2).await;
     assert_mentions(
         &env.wait_summary("web", "Ready", "False", "Contended").await,

@@ -1,7 +1,12 @@
 //! Removing `replicas` from an applied manifest without a scale-down: the steps of `docs/guide/gitops.md`, and what
 //! happens without them.
 
+use acceptance::docs::marked;
+
 use crate::test_env::TestEnv;
+
+/// Makes `kubectl apply edit-last-applied` delete the line `replicas`, as the guide tells the user to.
+pub(crate) const EDITOR: &str = "export KUBE_EDITOR=\"sed -i '/^  replicas:/d'\"";
 
 /// Returns a Deployment manifest whose `replicas` line is replaced with `replicas`, which may be empty.
 fn manifest(env: &TestEnv, name: &str, replicas: &str) -> String {
@@ -36,13 +41,14 @@ async fn omitting_replicas_in_a_server_side_apply_keeps_the_count_after_a_manual
     assert_eq!(env.replicas("Deployment", "web").await, 6);
 }
 
-/// `set-last-applied` removes `replicas` from the annotation first, so the next apply does not delete the field.
+/// `edit-last-applied` removes `replicas` from the annotation first, so the next apply does not delete the field.
 #[tokio::test]
-async fn omitting_replicas_in_a_client_side_apply_keeps_the_count_after_set_last_applied() {
+async fn omitting_replicas_in_a_client_side_apply_keeps_the_count_after_edit_last_applied() {
     let env = TestEnv::new("handover-client").await;
     let (before, after) = (manifest(&env, "web", "  replicas: 5\n"), manifest(&env, "web", ""));
     kubectl(&env, &CLIENT_SIDE, &before).await;
-    kubectl(&env, &["apply", "set-last-applied", "--filename", "-"], &after).await;
+    env.shell(&format!("{EDITOR}\n{}", marked("end-client-side-ownership")[0]))
+        .await;
     kubectl(&env, &CLIENT_SIDE, &after).await;
     assert_eq!(env.replicas("Deployment", "web").await, 5);
 }

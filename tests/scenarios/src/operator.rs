@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 
 use autoscaler_core::cap::Cap;
-use autoscaler_core::decision::Rescale;
 use autoscaler_core::forecast::Forecaster;
-use autoscaler_core::history::{Readiness, Restoration, Runs, Stored};
+use autoscaler_core::history::{Readiness, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{
@@ -123,15 +122,10 @@ impl Operator {
             self.readiness_loss = ReadinessLoss::default();
         }
         self.target_uid = Some(world.target.uid);
-        if let Some(outcome) = self.handle_contention(world, now) {
-            return outcome;
-        }
-        let decision = self.decide(world, now);
+        let mut decision = self.decide(world, now);
+        let fight = decision.limit_in_fight(&world.object.spec.policy());
         self.history = decision.history.clone();
         self.warns = decision.has_data_fault();
-        if let Some(outcome) = self.handle_contention(world, now) {
-            return outcome;
-        }
         if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
             let change = Change {
                 from,
@@ -142,28 +136,9 @@ impl Operator {
             self.history.record_change(change, &world.object.spec.policy());
             world.target.resize(to, now);
         }
-        Outcome::from_decision(&decision)
-    }
-
-    /// Handles contention: while another writer reverts the operator's changes, only `minReplicas` is enforced (R22).
-    fn handle_contention(&mut self, world: &mut World, now: SignedDuration) -> Option<Outcome> {
-        let (policy, at, replicas) = (world.object.spec.policy(), self.clock(now), world.target.replicas);
-        if world.object.mode != Mode::Active {
-            return None;
-        }
-        let (_, restoration) = self.history.stand_back(&policy, replicas, at)?;
-        self.history.acting = false;
-        self.history.last_replicas = Some(replicas);
-        let mut outcome = Outcome::blocked(replicas, reasons::CONTENDED);
-        if let Some(Restoration { change, .. }) = restoration.filter(|due| due.at <= at) {
-            let Rescale { from, to } = change;
-            let cause = ChangeCause::Ours;
-            self.history.record_change(Change { from, to, at, cause }, &policy);
-            world.target.resize(to, now);
-            outcome.to = to;
-            outcome.because.push(reasons::CORRECTED.to_owned());
-        }
-        Some(outcome)
+        let mut outcome = Outcome::from_decision(&decision);
+        outcome.because.extend(fight.map(|_| reasons::CONTENDED.to_owned()));
+        outcome
     }
 
     /// Returns the operator's time, which is never earlier than the stored history (R17).

@@ -46,7 +46,7 @@ pub const BUSY_PODS_REMOVED: &str = "BusyPodsRemoved";
 
 /// The event reason for a replica count that a deployment tool has overwritten.
 pub const REPLICAS_RESET: &str = "ReplicasReset";
-/// The event reason for a scale-up that has ended a deployment tool's ownership of the replica count.
+/// The event reason for a change that has ended a deployment tool's ownership of the replica count.
 pub const REPLICAS_TAKEN_OVER: &str = "ReplicasTakenOver";
 /// The event reason for an annotation that the operator cannot parse.
 pub const INVALID_ANNOTATION: &str = "InvalidAnnotation";
@@ -128,11 +128,15 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         REPLICAS_TAKEN_OVER,
-        "A scale-up has ended a tool's ownership of spec.replicas. The tool's next apply will fail or reset the count. Always a Warning.",
+        "A change of the replica count has ended a tool's ownership of spec.replicas. The tool's next apply may fail or reset the count. Always a Warning.",
     ),
     (
         REPLICAS_RESET,
         "A tool has changed the replica count while it wrote the whole workload, or has reverted two changes within ten minutes. The operator goes on scaling. Always a Warning.",
+    ),
+    (
+        ZERO_REPLICAS_APPLIED,
+        "A writer has paused the autoscaler by setting spec.replicas to 0 in the workload itself. Always a Warning.",
     ),
     (
         INVALID_ANNOTATION,
@@ -224,6 +228,10 @@ reasons! {
 
     // The replica count differs from what the metrics recommend.
 
+    /// The target is at 0, which pauses the autoscaler, and that 0 was written to the workload instead of its scale
+    /// subresource. Usually its manifest has replicas: 0. The message names the writer.
+    ZERO_REPLICAS_APPLIED = "ZeroReplicasApplied", LIMITED,
+        "Remove replicas from the manifest and apply it, which starts one replica. To pause on purpose without a Warning, use kubectl scale.";
     /// The metrics recommend fewer replicas than minReplicas. Or the target had fewer than minReplicas, and the
     /// operator scaled it up. The message says which.
     TOO_FEW_REPLICAS = "TooFewReplicas", LIMITED, "To allow fewer replicas, lower minReplicas.";
@@ -250,15 +258,16 @@ reasons! {
     /// A scale-down waits until the target's controller has seen the deletion costs, or has removed the pods of the
     /// previous scale-down.
     SELECTING_PODS = "SelectingPods", LIMITED, "Wait. This usually takes a few seconds.";
-    /// The policies of behavior.scaleUp do not allow a further scale-up now.
+    /// The policies of behavior.scaleUp do not allow a further scale-up now, or another writer reverts each one (see
+    /// Contended).
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \
          target never scales up.";
-    /// The policies of behavior.scaleDown do not allow a further scale-down now, or a tool owns the replicas field (see
-    /// Contended).
+    /// The policies of behavior.scaleDown do not allow a further scale-down now, or another writer reverts the
+    /// operator's changes (see Contended).
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
-         the target never scales down. If a tool owns spec.replicas, follow the message of the Ready condition.";
+         the target never scales down.";
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
@@ -327,12 +336,11 @@ reasons! {
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
         "Delete the autoscaler, and apply it again with the owner in scaleTargetRef. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
-    /// Another writer sets the replicas of the target. The message names that writer. While a tool is the sole owner of
-    /// the replicas field, the operator only scales up; with spec.membership, or if a controller owns the target, it
-    /// does not scale. If a writer keeps undoing the operator's changes
-    /// within 30 seconds plus one interval, the operator stops scaling for ten minutes, except to restore minReplicas.
+    /// Another writer keeps reverting the operator's changes. The message names that writer. The operator still scales
+    /// up, but not down. It does not scale at all with spec.membership, or if a tool applies the replicas field of a
+    /// target that a controller owns.
     CONTENDED = "Contended", CANNOT_ACT,
-        "Suspend any automatic sync, add one replica by hand, and then remove the field from the manifest. docs/guide/gitops.md has the steps for each tool. If you only remove the field, the target can fall to 1 replica.";
+        "Do not just remove the field from the manifest, because the target can then fall to 1 replica. docs/guide/gitops.md has the steps for each tool.";
     /// The operator lacks an RBAC permission that it needs. The message names the permission.
     FORBIDDEN = "Forbidden",
         &[(Ready, False), (ScalingActive, False), (AbleToScale, False), (MembershipHealthy, False)],

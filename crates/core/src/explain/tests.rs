@@ -281,6 +281,16 @@ fn conflict_message_names_the_other_writer_if_known() {
     assert_snapshot!(lines([Some("helm"), None].map(|by| contended(contention, by))));
 }
 
+#[test]
+fn fight_message_says_which_change_waits() {
+    let contention = Contention {
+        reversals: 8,
+        until: at(90),
+    };
+    let message = |delays| fight(Fight { contention, delays }, Some("helm"));
+    assert_snapshot!(lines([None, Some(Direction::Up)].map(message)));
+}
+
 #[rstest]
 #[case(1_500, "1.5 s")]
 #[case(2_000, "2 s")]

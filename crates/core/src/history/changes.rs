@@ -8,9 +8,9 @@ use crate::{Direction, Replicas, Seconds};
 /// The maximum number of changes to keep.
 const CAPACITY: usize = 64;
 
-/// If another writer reverts two of the operator's changes within this time, that is a conflict. The operator then
-/// stops scaling for the same time (R22).
-pub(super) const CONTENTION_SPAN: SignedDuration = SignedDuration::from_mins(10);
+/// If another writer reverts two of the operator's changes within this time, that is a conflict. With
+/// `spec.membership`, the operator then stops scaling for the same time (R22).
+pub(crate) const CONTENTION_SPAN: SignedDuration = SignedDuration::from_mins(10);
 
 /// One change of the replica count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub enum ChangeCause {
 pub struct Contention {
     /// The number of reverted changes within the last ten minutes.
     pub reversals: usize,
-    /// The time until which the operator stops scaling.
+    /// The time at which the conflict ends, unless another change is reverted.
     pub until: Timestamp,
 }
 
@@ -194,11 +194,17 @@ impl Changes {
         self.contention_within(SignedDuration::MAX, now)
     }
 
+    /// Returns whether a change was reverted at `now`, and another within the ten minutes before (R22).
+    pub fn is_reverted_again(&self, now: Timestamp) -> bool {
+        self.contention(now)
+            .is_some_and(|found| found.until.duration_since(now) == CONTENTION_SPAN)
+    }
+
     /// Returns the current conflict with another writer, if any (R22).
     ///
     /// A *reversal* is an external change that reverts a change of the operator, and is noticed at most `soon` after
     /// it. A conflict begins with two reversals within ten minutes, and ends ten minutes after the last one.
-    pub(super) fn contention_within(&self, soon: SignedDuration, now: Timestamp) -> Option<Contention> {
+    pub(crate) fn contention_within(&self, soon: SignedDuration, now: Timestamp) -> Option<Contention> {
         let reversals: Vec<Timestamp> = (0..self.changes.len())
             .filter(|index| self.is_reversal(*index, soon))
             .map(|index| self.changes[index].at)
@@ -218,7 +224,7 @@ impl Changes {
 
     /// Returns the time of the operator's last change, if another writer reverted it within `soon`. Also returns the
     /// time of the operator's previous change to the same count.
-    pub(super) fn reverted_within(&self, soon: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
+    pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
         let is_ours = |change: &Change| change.cause == ChangeCause::Ours;
         let index = self.changes.iter().rposition(is_ours)?;
         let before = self.changes[..index]

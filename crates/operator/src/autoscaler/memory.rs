@@ -14,7 +14,7 @@ use super::latency::LatencyState;
 use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
-use crate::workload::scale_target::KindHandle;
+use crate::workload::scale_target::{KindHandle, TargetView};
 use crate::workload::shortage::Shortage;
 
 /// The history of decisions, and the facts about the target that one evaluation passes to the next.
@@ -37,7 +37,7 @@ pub(crate) struct Memory {
     pub unconfirmed: Option<ScaleAttempt>,
     /// An earlier scale write without a response that, as the current evaluation found, was applied.
     pub confirmed: Option<ScaleAttempt>,
-    /// The last writer of the replica count that the operator has contended with (R22).
+    /// The writer that reverts the operator's changes, during a conflict (R22).
     pub contender: Option<String>,
     /// The time when the target's rollout last made progress, and the number of updated replicas at that time.
     pub rollout_since: Option<(Timestamp, Replicas)>,
@@ -121,6 +121,15 @@ impl Memory {
     pub(crate) fn has_write_in_flight(&self, now: Timestamp) -> bool {
         let attempt = self.unconfirmed.as_ref();
         attempt.is_some_and(|attempt| !attempt.is_over(now) && self.history.last_replicas != Some(attempt.to))
+    }
+
+    /// Returns the other writer in a conflict. The target names only its last writer, which may by now be the operator,
+    /// or a user who has scaled it by hand.
+    pub(crate) fn contender(&mut self, target: &TargetView) -> Option<&str> {
+        if self.contender.is_none() || !target.is_set_through_scale && target.last_set_by.is_some() {
+            self.contender.clone_from(&target.last_set_by);
+        }
+        self.contender.as_deref()
     }
 
     /// Sets the target's UID. Resets the history if the target was recreated under the same name.

@@ -2,9 +2,9 @@
 
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Inputs, MetricPolicy, Reading, explain};
+use autoscaler_core::{Decision, Fight, Inputs, MetricPolicy, Reading, explain};
 
-use super::observe::{Blocked, Seen, contended};
+use super::observe::{Blocked, Seen, contended_with_members};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::CompiledSpec;
@@ -26,8 +26,8 @@ pub(crate) struct Decided {
     /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
     /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
-    /// Whether a scale-down is wanted, but blocked because a tool owns `spec.replicas` (R22).
-    pub is_held_for_tool: bool,
+    /// The fight with another writer that reverts the operator's changes, and its message (R22).
+    pub fight: Option<(Fight, String)>,
     /// The inputs of the decision.
     pub seen: Box<Seen>,
 }
@@ -45,7 +45,7 @@ impl Decided {
         inputs.startup = seen.startup();
         seen.details.cap = autoscaler.memory.cap;
         seen.missing_forecasts.clear();
-        let mut decision = inputs.decide(&mut seen.details, |metric, reading| {
+        let decision = inputs.decide(&mut seen.details, |metric, reading| {
             let forecast = autoscaler.forecasts.forecast(metric, reading, now)?;
             if let Err(why) = &forecast {
                 seen.missing_forecasts.push((metric.name.clone(), why.clone()));
@@ -60,21 +60,10 @@ impl Decided {
             let forecast = |metric: &MetricPolicy, _: &Reading| seen.details.forecasts.get(&metric.name).copied();
             Box::new(inputs.decide(&mut seen.details.clone(), forecast))
         });
-        // Unlike the core's locks, this also holds a count above `maxReplicas`, which the tool would only restore.
-        let is_pending =
-            decision.next_change.is_some() && decision.merged().is_some_and(|(_, wanted)| wanted < decision.current);
-        let is_scale_down = decision.desired < decision.current || is_pending || decision.trail.removal.is_some();
-        let is_held_for_tool = is_scale_down && seen.mode == Mode::Active && seen.tool_ownership.is_some();
-        if is_held_for_tool {
-            decision.desired = decision.current;
-            decision.next_change = None;
-            decision.trail.limits.clear();
-            decision.trail.removal = None;
-        }
         Self {
             decision,
             free,
-            is_held_for_tool,
+            fight: None,
             seen,
         }
     }
@@ -86,23 +75,31 @@ impl Decided {
 }
 
 impl Plan {
-    /// Stores the decision's history in `memory`, and returns the plan. The plan is `Blocked` if the decision reveals a
-    /// conflict (R22).
-    pub(crate) fn decided(decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
+    /// Stores the decision's history in `memory`, and returns the plan. The decision may have found that another writer
+    /// reverted the replicas once too often. That limits it, or blocks it with `spec.membership` (R22).
+    pub(crate) fn decided(mut decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
+        let Seen {
+            spec,
+            target,
+            mode,
+            now,
+            ..
+        } = &*decided.seen;
+        let fight = decided.decision.limit_in_fight(&spec.policy);
         memory.history = decided.decision.history.clone();
-        let seen = &decided.seen;
-        // Check for a conflict again. This decision may have found that another writer reverted the replicas once too
-        // often, and then this evaluation must not write.
-        if seen.mode == Mode::Active
-            && let Some((message, restoration)) =
-                contended(memory, has_members, &seen.spec.policy, &seen.target, seen.now)
+        if has_members
+            && *mode == Mode::Active
+            && let Some(message) = contended_with_members(memory, &spec.policy, target, *now)
         {
             memory.history.acting = false;
             return Self::Blocked(Box::new(Blocked {
-                target: Some(decided.seen.target),
-                restoration,
-                ..Blocked::new(reason::CONTENDED, message, decided.seen.now)
+                target: Some(target.clone()),
+                ..Blocked::new(reason::CONTENDED, message, *now)
             }));
+        }
+        match fight {
+            Some(fight) => decided.fight = Some((fight, explain::fight(fight, memory.contender(target)))),
+            None => memory.contender = None,
         }
         Self::Follow(Box::new(decided))
     }

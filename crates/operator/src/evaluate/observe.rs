@@ -9,7 +9,7 @@ use autoscaler_api::Mode;
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::history::{Restoration, Sleep};
+use autoscaler_core::history::Sleep;
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
 use autoscaler_promql::{PodNames, ReadinessLoss, ReadinessObservation};
@@ -28,7 +28,7 @@ use crate::workload::pods::{OwnedPod, PodsError, TargetPod, TargetPods};
 use crate::workload::scale_target::{KindError, Shape, TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage::{self, Subject};
 
-pub(super) use sole_writer::contended;
+pub(super) use sole_writer::contended_with_members;
 use sole_writer::{sole_writer, tool_ownership};
 
 /// The inputs of [`observe`].
@@ -135,8 +135,6 @@ pub(crate) struct Blocked {
     pub target: Option<TargetView>,
     /// Whether the cause may be gone at the next evaluation without user action.
     pub is_transient: bool,
-    /// The planned scale-up to `minReplicas`, which takes place even without a decision (R22).
-    pub restoration: Option<Restoration>,
     /// The time of the evaluation.
     pub now: Timestamp,
 }
@@ -149,7 +147,6 @@ impl Blocked {
             message,
             target: None,
             is_transient: false,
-            restoration: None,
             now,
         }
     }
@@ -170,7 +167,6 @@ pub(crate) async fn observe(
         Box::new(Blocked {
             target: obstacle.target.map(|target| *target),
             is_transient,
-            restoration: obstacle.restoration,
             ..Blocked::new(obstacle.reason, obstacle.message, input.now)
         })
     })
@@ -182,7 +178,6 @@ struct Obstacle {
     reason: &'static str,
     message: String,
     target: Option<Box<TargetView>>,
-    restoration: Option<Restoration>,
 }
 
 impl Obstacle {
@@ -191,7 +186,6 @@ impl Obstacle {
             reason,
             message,
             target: None,
-            restoration: None,
         }
     }
 

@@ -15,7 +15,7 @@ use autoscaler_api::status::{
     without_members,
 };
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
-use autoscaler_core::decision::{MetricStep, Part, Rescale};
+use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Reading, Replicas, TargetKind, explain};
@@ -40,7 +40,7 @@ pub(crate) fn after(
     now: Timestamp,
 ) -> MetricAutoscalerStatus {
     let mut status = match acted {
-        Acted::Blocked { blocked, effect } => blocked_status(stored, blocked, effect),
+        Acted::Blocked { blocked } => blocked_status(stored, blocked),
         Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, stored, decided, effect),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
@@ -182,37 +182,19 @@ fn decided_status(
     }
 }
 
-/// Returns the summary of an autoscaler that cannot make a decision. Appends the error if scaling up to `minReplicas`
-/// has failed too.
-fn blocked_summary(blocked: &Blocked, effect: &Effect) -> String {
-    let summary = format!("{NOT_SCALING}{}", blocked.message);
-    match effect {
-        Effect::Failed(error) => format!("{summary}; {error}"),
-        _ => summary,
-    }
-}
-
 /// Builds the status when no decision is possible. Keeps past decisions, and clears the metrics. A paused autoscaler
 /// does not read its target, so its replica count is cleared too.
-fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked, effect: &Effect) -> MetricAutoscalerStatus {
+fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked) -> MetricAutoscalerStatus {
     let mut status = MetricAutoscalerStatus {
         current_metrics: Vec::new(),
         desired_replicas: None,
         next_change_time: None,
         not_ready_since: None,
-        summary: Some(clip(blocked_summary(blocked, effect), MAX_SUMMARY)),
+        summary: Some(clip(format!("{NOT_SCALING}{}", blocked.message), MAX_SUMMARY)),
         targets: None,
         ..stored.clone()
     };
-    let mut replicas = blocked.target.as_ref().and_then(|target| target.replicas);
-    if let (Effect::Scaled { from, to }, Some(due)) = (effect, blocked.restoration) {
-        let change = Rescale { from: *from, to: *to };
-        let line = explain::line(change, blocked.now, "", &explain::corrected(due.change));
-        status.decisions = newest(stored.decisions.iter().cloned().chain([line]).collect());
-        status.last_scale_time = Some(time(blocked.now));
-        replicas = Some(*to);
-    }
-    if let Some(replicas) = replicas {
+    if let Some(replicas) = blocked.target.as_ref().and_then(|target| target.replicas) {
         status.current_replicas = Some(replicas.as_i32());
     } else if blocked.reason == reason::PAUSED {
         status.current_replicas = None;
@@ -227,9 +209,29 @@ pub(crate) fn summary(decided: &Decided) -> String {
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
-    let notes = decided.seen.tool_ownership.iter().chain(notes);
-    let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
+    let notes = other_writer(decided).into_iter().chain(notes.iter().cloned());
+    let parts: Vec<String> = flaws.iter().cloned().chain([text]).chain(notes).collect();
     parts.join("; ")
+}
+
+/// Describes the worst problem with another writer of `spec.replicas`, and its remedy (R22).
+fn other_writer(decided: &Decided) -> Option<String> {
+    match &decided.fight {
+        Some((_, message)) => Some(message.clone()),
+        None => applied_zero(decided).or_else(|| decided.seen.tool_ownership.clone()),
+    }
+}
+
+/// Describes a pause that is probably a mistake, because its 0 did not come through the scale subresource (R25).
+fn applied_zero(Decided { decision, seen, .. }: &Decided) -> Option<String> {
+    if !decision.is_disabled() || seen.target.is_set_through_scale {
+        return None;
+    }
+    Some(format!(
+        "{} set spec.replicas to 0, so the target stays stopped whatever its load: remove replicas from the manifest \
+         and apply it, which starts one replica; to pause on purpose, use kubectl scale",
+        seen.target.last_set_by.as_ref()?
+    ))
 }
 
 fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
@@ -343,12 +345,17 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
 }
 
 /// Describes a change of the replica count that an active autoscaler has just found, if its writer is a deployment tool
-/// or keeps reverting the operator's changes (R22).
-pub(super) fn reset(Decided { decision, seen, .. }: &Decided) -> Option<String> {
+/// or has just reverted the operator's changes again. During a fight, `Ready` reports that instead (R22).
+pub(super) fn reset(
+    Decided {
+        decision, seen, fight, ..
+    }: &Decided,
+) -> Option<String> {
     let change = decision.trail.foreign_change?;
-    let is_reset = seen.target.is_set_with_workload || decision.history.changes.contention(decision.at).is_some();
+    let is_repeated = decision.history.changes.is_reverted_again(decision.at);
+    let is_reset = seen.target.is_set_with_workload || is_repeated;
     let by = seen.target.last_set_by.as_deref().unwrap_or("another writer");
-    (is_reset && seen.mode == Mode::Active).then(|| explain::reset(change, by))
+    (is_reset && fight.is_none() && seen.mode == Mode::Active).then(|| explain::reset(change, by))
 }
 
 /// Keeps the newest lines, and clips them to the limits of the schema.

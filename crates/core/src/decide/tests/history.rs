@@ -279,7 +279,9 @@ fn r22_late_resets_are_a_conflict_only_with_membership() {
         history.record_change(change(3, 5, at(second), ChangeCause::Ours), &policy);
         history.record_change(change(5, 3, at(second + 100), ChangeCause::Foreign), &policy);
     }
-    assert_eq!(history.stand_back(&policy, Replicas::new(3), at(300)), None);
+    let mut run = Run::new(policy.clone(), 3);
+    run.history = history.clone();
+    assert_eq!(run.step(300, fresh("500")).limit_in_fight(&policy), None);
     assert!(
         history
             .stand_back_with_members(&policy, Replicas::new(3), at(300))

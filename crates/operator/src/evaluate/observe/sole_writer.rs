@@ -2,7 +2,6 @@
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::history::Restoration;
 use autoscaler_core::{Bounds, Policy, Replicas, explain};
 use jiff::Timestamp;
 
@@ -29,13 +28,12 @@ pub(super) async fn sole_writer(
             .try_for_each(|(other, bounds)| keep_within(other, *bounds, spec))
     });
     checked.map_err(|obstacle| obstacle.with_minimum(spec.policy.bounds, target))?;
-    match contended(memory, input.has_members, &spec.policy, target, input.now) {
-        Some((message, restoration)) => Err(Obstacle {
-            restoration,
-            ..Obstacle::new(reason::CONTENDED, message)
-        }),
-        None => Ok(()),
+    if input.has_members
+        && let Some(message) = contended_with_members(memory, &spec.policy, target, input.now)
+    {
+        return Err(Obstacle::new(reason::CONTENDED, message));
     }
+    Ok(())
 }
 
 impl Obstacle {
@@ -129,7 +127,7 @@ fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) 
         (reason::TARGET_MANAGED, message)
     } else if target.terminating {
         (reason::TARGET_TERMINATING, format!("{kind} {name} is being deleted"))
-    } else if !may_take_over(input, target)
+    } else if must_leave_to_tool(input, target)
         && let Some(message) = tool_ownership(input, target)
     {
         (reason::CONTENDED, message)
@@ -139,51 +137,36 @@ fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) 
     Err(Obstacle::new(reason, message))
 }
 
-/// Returns whether a scale-up may take `spec.replicas` from the tool that applies it. A controller would revert that at
-/// once, and a tool's next apply could remove the new members without a drain.
-fn may_take_over(input: &Input<'_>, target: &TargetView) -> bool {
-    !input.has_members && !target.has_controller
-}
-
 /// Returns the consequence and the remedy if a tool is the sole owner of `spec.replicas`.
 pub(super) fn tool_ownership(input: &Input<'_>, target: &TargetView) -> Option<String> {
     let tool = target.applied_by.as_ref()?;
     let ScaleTargetRef { kind, name, .. } = &input.parsed().scale_target_ref;
-    let consequence = if may_take_over(input, target) {
-        "only scales it up"
+    let consequence = if must_leave_to_tool(input, target) {
+        "so an active autoscaler does not scale it"
     } else {
-        "does not scale it"
+        "so its next apply after a change may fail or reset the replica count"
     };
     Some(format!(
-        "{tool} applies spec.replicas of {kind} {name}, so an active autoscaler {consequence}: {OWNERSHIP_REMEDY}"
+        "{tool} applies spec.replicas of {kind} {name}, {consequence}: {OWNERSHIP_REMEDY}"
     ))
 }
 
-/// Returns a message if another writer keeps reverting the replica count (R22). Also returns when the operator will
-/// scale up to `minReplicas` anyway. It never does that with `spec.membership`, because that would add a member (M12).
-pub(in crate::evaluate) fn contended(
+/// Returns whether the operator must not take `spec.replicas` from the tool that applies it. A controller would revert
+/// that at once, and a tool's next apply could remove the new members without a drain.
+fn must_leave_to_tool(input: &Input<'_>, target: &TargetView) -> bool {
+    input.has_members || target.has_controller
+}
+
+/// Returns a message if another writer keeps reverting the replica count of a target with `spec.membership` (R22).
+pub(in crate::evaluate) fn contended_with_members(
     memory: &mut Memory,
-    has_members: bool,
     policy: &Policy,
     target: &TargetView,
     now: Timestamp,
-) -> Option<(String, Option<Restoration>)> {
+) -> Option<String> {
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);
-    let (contention, restoration) = if has_members {
-        (memory.history.stand_back_with_members(policy, replicas, now)?, None)
-    } else {
-        memory.history.stand_back(policy, replicas, now)?
-    };
-    // Once the operator has restored `minReplicas`, the target no longer names the other writer.
-    if target.last_set_by.is_some() {
-        memory.contender.clone_from(&target.last_set_by);
-    }
-    let contended = target.with_ownership_remedy(explain::contended(contention, memory.contender.as_deref()));
-    let message = match restoration {
-        Some(due) => format!("{contended}; {}", explain::restoration(due)),
-        None => contended,
-    };
-    Some((message, restoration))
+    let contention = memory.history.stand_back_with_members(policy, replicas, now)?;
+    Some(explain::contended(contention, memory.contender(target)))
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use super::summary;
+use super::{applied_zero, summary};
 use crate::act::{Acted, Effect};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
@@ -82,14 +82,15 @@ impl ConditionChange {
 }
 
 /// Returns whether a change to this condition causes an event. Events are sent for any change of `Ready`, for a failed
-/// scale write, and for a metric that blocks scaling down while `Ready` is True. A successful scale write has its own
-/// event. Other limits cause none, because they vary with the load.
+/// scale write, for a manifest's 0, and for a metric that blocks scaling down while `Ready` is True. A successful scale
+/// write has its own event. Other limits cause none, because they vary with the load.
 fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Condition>) -> bool {
     match of {
         ConditionType::Ready => true,
         // The reason `NotProbed` causes no event, because it usually ends at the next membership check.
         ConditionType::MembershipHealthy => condition.reason != reason::NOT_PROBED,
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
+        ConditionType::ScalingLimited if condition.reason == reason::ZERO_REPLICAS_APPLIED => true,
         ConditionType::ScalingLimited => {
             ready.is_some_and(|ready| ready.status == Status::True.as_str())
                 && LIMITED_BY_METRIC.contains(&condition.reason.as_str())
@@ -181,9 +182,7 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
 }
 
 fn ready(decided: &Decided) -> Finding {
-    if decided.seen.mode == Mode::Active
-        && let Some(message) = &decided.seen.tool_ownership
-    {
+    if let Some((_, message)) = &decided.fight {
         return (Status::False, reason::CONTENDED, message.clone());
     }
     let decision = &decided.decision;
@@ -397,15 +396,22 @@ fn rescaled(stored: &[Condition]) -> Option<String> {
 
 /// Busy pods come first, because they are the last limit. A cap is always reported, because it hides the real demand.
 fn scaling_limited(decided: &Decided) -> Finding {
+    if let Some(message) = applied_zero(decided) {
+        return (Status::True, reason::ZERO_REPLICAS_APPLIED, message);
+    }
+    if let Some(direction) = decided.fight.as_ref().and_then(|(fight, _)| fight.delays) {
+        let reason = match direction {
+            Direction::Up => reason::SCALE_UP_LIMIT,
+            Direction::Down => reason::SCALE_DOWN_LIMIT,
+        };
+        let why = "another writer reverts the operator's changes, so this one waits; see the Ready condition";
+        return (Status::True, reason, why.to_owned());
+    }
     let decision = &decided.decision;
     let delay = decision.trail.removal.as_ref().and_then(|removal| removal.delay);
     let (status, reason, message) = match delay.zip(explain::pod_delay(decision)) {
         Some((Delay::Marking | Delay::PreviousStep, why)) => (Status::True, reason::SELECTING_PODS, why),
         Some((_, why)) => (Status::True, reason::WAITING_FOR_BUSY_PODS, why),
-        None if decided.is_held_for_tool => {
-            let why = "a tool owns spec.replicas, so scaling down is blocked; see the Ready condition";
-            (Status::True, reason::SCALE_DOWN_LIMIT, why.to_owned())
-        }
         None => other_limit(decision),
     };
     match explain::cap(decision) {

@@ -83,6 +83,7 @@ impl TargetApi<'_> {
             // A changed field belongs to its last writer.
             if view.replicas != decided_on.replicas {
                 view.applied_by = None;
+                view.is_set_through_scale = true;
             }
             self.kind.update_cache(self.namespace, self.name, &view);
         }

@@ -9,7 +9,7 @@ use kube::core::{DynamicObject, Selector};
 use serde_json::Value;
 
 use super::rollout::rolls;
-use super::writers::{OWNERSHIP_REMEDY, Owner, applied_by, last_set_by, writes_workload};
+use super::writers::{Owner, applied_by, is_set_through_scale, last_set_by, writes_workload};
 
 /// The upper limit for `progressDeadlineSeconds`. The value 2147483647 means no deadline, but a stuck rollout must not
 /// block scaling forever (R18).
@@ -55,6 +55,8 @@ pub(crate) struct TargetView {
     pub last_set_by: Option<String>,
     /// Whether that field manager also writes the pod template, as a deployment tool does.
     pub is_set_with_workload: bool,
+    /// Whether the replica count was written to the scale subresource, as `kubectl scale` does.
+    pub is_set_through_scale: bool,
     /// The message of the `ReplicaFailure` condition, which explains why pods cannot be created.
     pub failure: Option<String>,
     /// The message of the `Progressing` condition if a rollout has exceeded its deadline.
@@ -101,15 +103,6 @@ impl TargetView {
         }
     }
 
-    /// Appends [`OWNERSHIP_REMEDY`] to a message about another writer, if that writer is the sole owner of `spec.replicas`.
-    pub(crate) fn with_ownership_remedy(&self, message: String) -> String {
-        if self.applied_by.is_some() {
-            format!("{message}; {OWNERSHIP_REMEDY}")
-        } else {
-            message
-        }
-    }
-
     /// Extracts the view from an object. Returns `None` only if the UID or `resourceVersion` is missing, which does not
     /// happen with a real API server.
     pub(crate) fn from_object(object: &DynamicObject, shape: Shape) -> Option<Self> {
@@ -142,6 +135,7 @@ impl TargetView {
             applied_by: applied_by(managers),
             last_set_by: last_set_by(managers).and_then(|entry| entry.manager.clone()),
             is_set_with_workload: last_set_by(managers).is_some_and(writes_workload),
+            is_set_through_scale: is_set_through_scale(managers),
             failure: message(condition(&object.data, "ReplicaFailure", "True")),
             timed_out: message(condition(&object.data, "Progressing", "False")),
             terminating: metadata.deletion_timestamp.is_some(),

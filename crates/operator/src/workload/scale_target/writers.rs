@@ -11,10 +11,9 @@ use crate::api_server::FIELD_MANAGER;
 /// suffix is matched, because projects derived from `KServe` use their own prefix.
 const AUTOSCALER_CLASS: &str = "/autoscalerClass";
 
-/// The remedy for a tool that applies `spec.replicas`. If the field's only owner omits it, the count falls to 1, so a
-/// manual change must end that ownership first.
-pub(crate) const OWNERSHIP_REMEDY: &str = "to keep the pods, first suspend any automatic sync, add one replica by hand, and then \
-    remove spec.replicas from the manifest (docs/guide/gitops.md)";
+/// The remedy for a tool that applies `spec.replicas`. The steps that keep the pods depend on how the tool applies it.
+pub(crate) const OWNERSHIP_REMEDY: &str =
+    "do not just remove the field from the manifest, which can leave one replica, but follow docs/guide/gitops.md";
 
 /// A controller that owns a target and sets its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,6 +92,11 @@ pub(super) fn last_set_by(managers: &[ManagedFieldsEntry]) -> Option<&ManagedFie
         .filter(|entry| owns_replicas(entry))
         .filter(|entry| entry.manager.as_deref() != Some(FIELD_MANAGER))
         .max_by_key(|entry| entry.time.as_ref().map(|time| time.0))
+}
+
+/// Returns whether the value of `spec.replicas` was written to the scale subresource.
+pub(super) fn is_set_through_scale(managers: &[ManagedFieldsEntry]) -> bool {
+    managers.iter().any(|entry| is_scale(entry) && owns_replicas(entry))
 }
 
 /// Returns whether a manager wrote the pod template too. A user or an autoscaler that only scales does not.

@@ -42,6 +42,7 @@ pub(super) fn target() -> TargetView {
         applied_by: None,
         last_set_by: Some("kubectl".to_owned()),
         is_set_with_workload: false,
+        is_set_through_scale: true,
         template: Some("1".to_owned()),
         failure: None,
         timed_out: None,
@@ -113,7 +114,7 @@ pub(super) fn decided_at<const N: usize>(
     Box::new(Decided {
         decision,
         free: None,
-        is_held_for_tool: false,
+        fight: None,
         seen: Box::new(seen),
     })
 }

@@ -1,0 +1,78 @@
+//! Limits a decision while another writer keeps reverting the operator's changes (R22).
+//!
+//! Scale-ups go on, as the HPA's do, because many tools wait longer before each reset, and the added pods serve until
+//! then. Scale-downs wait, because they would only restart pods.
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::history::{CONTENTION_SPAN, Contention};
+use crate::{Decision, Direction, Policy};
+
+/// The time within which a writer that fights the operator reverts a change. A later reset, such as that of the next
+/// deployment, is corrected like any other external change.
+pub(crate) const SOON: SignedDuration = SignedDuration::from_secs(30);
+
+/// The time within which a writer reverts a change before the added pods are of any use.
+const AT_ONCE: SignedDuration = SignedDuration::from_secs(10);
+
+/// The number of changes that are reverted at once within ten minutes, before scale-ups slow down. Argo CD's self-heal
+/// is that quick only for its first few resets.
+const FUTILE_CHANGES: usize = 8;
+
+/// The time between two scale-ups once they have slowed down.
+const PAUSE: SignedDuration = SignedDuration::from_mins(1);
+
+/// A conflict with a writer that quickly reverts the operator's changes, and its effect on one decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fight {
+    /// The number of reverted changes, and the time at which the conflict ends unless there is another.
+    pub contention: Contention,
+    /// The direction of the change that has to wait, if any.
+    pub delays: Option<Direction>,
+}
+
+impl Decision {
+    /// Returns the fight with another writer, if there is one, and takes back a change that has to wait because of it.
+    /// It overrides every other limit, and also the bounds, because the other writer would only revert a correction.
+    pub fn limit_in_fight(&mut self, policy: &Policy) -> Option<Fight> {
+        // The operator notices a reverted change up to one interval late.
+        let interval = policy.interval.duration();
+        let mut contention = self.history.changes.contention_within(SOON + interval, self.at)?;
+        // The conflict outlasts a pause, so that it ends only if the next scale-up stays.
+        let last_reversal = contention.until - CONTENTION_SPAN;
+        contention.until = contention.until.min(last_reversal + PAUSE + interval * 2);
+        if !self.history.acting || self.at >= contention.until {
+            return None;
+        }
+        let direction = match self.trail.removal {
+            Some(_) => Some(Direction::Down),
+            None => Direction::between(self.current, self.desired),
+        };
+        let until = match direction {
+            Some(Direction::Down) => Some(contention.until),
+            Some(Direction::Up) => self.end_of_pause(AT_ONCE + interval),
+            None => None,
+        };
+        let mut delays = None;
+        if until.is_some() {
+            delays = direction;
+            self.desired = self.current;
+            self.next_change = until;
+            self.history.sleep.last_replica = None;
+            self.trail.corrected = None;
+            self.trail.limits.clear();
+            self.trail.removal = None;
+        }
+        Some(Fight { contention, delays })
+    }
+
+    /// Returns until when a scale-up waits, if the last one and many before it were reverted within `at_once`.
+    fn end_of_pause(&self, at_once: SignedDuration) -> Option<Timestamp> {
+        let changes = &self.history.changes;
+        let futile = changes.contention_within(at_once, self.at)?.reversals;
+        let (last, _) = changes.reverted_within(at_once)?;
+        let end = last + PAUSE;
+        (futile >= FUTILE_CHANGES && self.at < end).then_some(end)
+    }
+}
