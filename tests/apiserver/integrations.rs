@@ -1,12 +1,15 @@
-//! The operator beside real tools that also write a workload: KEDA, Flagger, Argo Rollouts and Helm. The pods are
-//! simulated. `make test-integrations` runs these tests in their own network namespace.
+//! The operator beside real tools that also write a workload: KEDA, Flagger, Argo Rollouts, Argo CD and Helm. The
+//! pods are simulated. `make test-integrations` runs these tests in their own network namespace.
 
 #![expect(clippy::print_stdout, reason = "the replica counts are a result of the suite")]
 
+mod application;
+mod argo_cd;
 mod delivery;
 mod helm;
 mod helm_create;
 mod keda;
+mod self_heal_numbers;
 
 use autoscaler_core::ChangeCause;
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};

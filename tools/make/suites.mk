@@ -117,12 +117,20 @@ test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and 
 	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),real_queues::)
 
 # Runs in its own network namespace, because these controllers listen on every address.
+IN_OWN_NETWORK = $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver \
+	--config 'target."cfg(all())".runner = ["$(abspath $(MAKE_DIR))/own-network"]' -- --include-ignored --nocapture
+
 .PHONY: test-integrations
-test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts and Helm (Linux, micromamba; FILTER=integrations::keda)
-	@$(call packages,ip,iproute2)
+test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts, Argo CD and Helm (Linux, micromamba; FILTER=integrations::keda)
+	@$(call packages,ip git,iproute2 git)
 	@$(PROGRAMS)/testkit binaries integrations
-	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --config 'target."cfg(all())".runner = ["$(abspath $(MAKE_DIR))/own-network"]' \
-		-- --include-ignored --nocapture --test-threads 3 $(or $(FILTER),integrations::)
+	$(IN_OWN_NETWORK) --test-threads 3 --skip self_heal_numbers $(or $(FILTER),integrations::)
+
+.PHONY: self-heal-numbers
+self-heal-numbers: binaries tool-helm ## Measure for how long Argo CD's self-heal overloads a workload, with the operator and with the HPA
+	@$(call packages,ip git,iproute2 git)
+	@$(PROGRAMS)/testkit binaries argo-cd
+	$(IN_OWN_NETWORK) integrations::self_heal_numbers
 
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)

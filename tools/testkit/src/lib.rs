@@ -8,6 +8,7 @@
     reason = "each expect states an invariant of the testkit, and tests may panic"
 )]
 
+pub mod argo_cd;
 pub mod audit;
 pub mod auth_proxy;
 pub mod certificates;

@@ -53,8 +53,10 @@ enum Suite {
     Node,
     /// The monitoring backends.
     Backends,
-    /// KEDA, Flagger, Argo Rollouts and Valkey.
+    /// KEDA, Flagger, Argo Rollouts, Argo CD and Valkey.
     Integrations,
+    /// Argo CD and Valkey.
+    ArgoCd,
 }
 
 fn main() -> anyhow::Result<ExitCode> {
@@ -82,8 +84,13 @@ fn binaries(suite: Suite) -> anyhow::Result<()> {
         Suite::Node => &Program::NODE,
         Suite::Backends => &Program::BACKENDS,
         Suite::Integrations => {
-            println!("valkey {}", autoscaler_testkit::queues::servers()?.display());
+            binaries(Suite::ArgoCd)?;
             &Program::INTEGRATIONS
+        }
+        Suite::ArgoCd => {
+            println!("valkey {}", autoscaler_testkit::queues::servers()?.display());
+            println!("argocd {}", autoscaler_testkit::argo_cd::program()?.display());
+            &[]
         }
     };
     Ok(Versions::default().print_paths(programs)?)
