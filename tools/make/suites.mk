@@ -200,12 +200,12 @@ endif
 # Runs in its own namespaces, mounts and cgroups (tools/testkit/src/isolation.rs). The tests run one at a time, because
 # they share one operator.
 .PHONY: test-nodes
-test-nodes: node-packages previous image dockerfile-image native-release node-binaries tool-cosign
+test-nodes: node-packages previous image dockerfile-image native-release node-binaries tool-cosign ## Run the part of test-cluster that tests the image on two real nodes (needs root; FILTER=name)
 	$(WITH_TOOLS) $(CARGO) test --locked --workspace --test cluster --config 'target."cfg(all())".runner = ["$(abspath $(PROGRAMS))/testkit", "isolated"]' \
 		-- --include-ignored --nocapture --test-threads 1 $(if $(filter report::,$(FILTER)),,--skip real_hpas_) $(FILTER)
 
 .PHONY: test-report
-test-report: ## Check the report of kubectl mas replay against the real HPA controller (needs root; 45 minutes; PAGE=/path/file.html)
+test-report: ## Check the report of kubectl mas replay against the real HPA controller (needs root; PAGE=/path/file.html)
 	@$(MAKE) --no-print-directory test-nodes FILTER=report::
 
 COMMAND ?=
@@ -256,7 +256,7 @@ latency-numbers: binaries ## Measure how a latency target follows a step of the 
 	$(SUITE) --nocapture time_of_a_scale_up_on_latency
 
 .PHONY: reaction-numbers
-reaction-numbers: binaries ## Measure how soon the README's autoscaler and the HPA follow a tripled request rate, and test it with rollouts, failed scrapes and late samples (about 16 minutes)
+reaction-numbers: binaries ## Measure how soon the README's autoscaler and the HPA follow a tripled request rate, and test it with rollouts, failed scrapes and late samples
 	@# The tests mostly wait, so all run at once. Each of about 900 pods has an exporter with its own port.
 	ulimit -Sn 4096 && $(SUITE) --nocapture --test-threads 3 reaction::$(FILTER)
 
@@ -266,7 +266,7 @@ source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for 
 	$(SUITE) --nocapture --test-threads 1 source_load::$(FILTER)
 
 .PHONY: model-check
-model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one (some minutes)
+model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one
 	MODEL_CHECK=1 $(CARGO) test --locked --release --package model --test interleavings --test stories -- --test-threads 2 --nocapture --include-ignored
 
 TARGET ?= quantity
