@@ -51,13 +51,17 @@ spec:
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: '{{ $labels.namespace }}/{{ $labels.name }} does not scale; kubectl describe shows why.'
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
     - alert: MetricAutoscalerContended
-      # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts.
+      # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts. Argo CD soon
+      # waits minutes before each reset, which then shows only as a replica count that keeps falling.
       expr: >-
         max by (namespace, name)
         (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[15m])) == 1
+        or max by (namespace, name)
+        (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[2h])) == 1
+        and on (namespace, name) resets(metric_autoscaler_current_replicas[15m]) >= 2
       for: 30m
       labels: {severity: warning}
       annotations:

@@ -310,22 +310,19 @@ pub fn fight(Fight { contention, delays }: Fight, by: Option<&str>) -> String {
         Some(Direction::Up) => "scales up only once a minute".to_owned(),
         Some(Direction::Down) | None => format!("does not scale down until {}", time(contention.until)),
     };
-    format!(
-        "{} reverted the operator's changes to spec.replicas {} times within ten minutes, so the operator \
-         {consequence}: {STOP_RESETS}",
-        by.unwrap_or("another writer"),
-        contention.reversals,
-    )
+    reverted(contention, by, &consequence)
 }
 
 /// Describes a conflict that stops all scaling (R22), with the other writer's name if it is known.
 pub fn contended(contention: Contention, by: Option<&str>) -> String {
+    reverted(contention, by, &format!("does not scale until {}", time(contention.until)))
+}
+
+fn reverted(Contention { reversals, .. }: Contention, by: Option<&str>, consequence: &str) -> String {
+    let by = by.unwrap_or("another writer");
     format!(
-        "{} reverted the operator's changes to spec.replicas {} times within ten minutes, so scaling on metrics is \
-         suspended until {}: {STOP_RESETS}",
-        by.unwrap_or("another writer"),
-        contention.reversals,
-        time(contention.until)
+        "{by} reverted the operator's changes to spec.replicas {reversals} times within ten minutes, so the operator \
+         {consequence}: {STOP_RESETS}"
     )
 }
 

@@ -129,13 +129,14 @@ struct Converter<'a> {
 }
 
 impl Converter<'_> {
-    /// Warns of each target whose manifest has `replicas: 0`, after which KEDA starts the pods again.
+    /// Warns of each target whose manifest has `replicas: 0`. KEDA restarts the pods after such an apply, but a
+    /// `MetricAutoscaler` pauses (R25).
     fn warn_of_zero_replicas(&mut self, manifests: &[Manifest]) {
         let is_converted =
             |it: &&Manifest| [HPA, SCALED_OBJECT].contains(&it.kind()) && self.filter.selects(&it.object);
         for autoscaler in manifests.iter().filter(is_converted) {
-            if let Some(workload) = autoscaler.target_with_zero_replicas(manifests) {
-                let [_, kind, name] = workload.identity();
+            let target @ [_, kind, name] = autoscaler.target();
+            if manifests.iter().any(|it| it.applied_replicas() == Some(0.0) && it.identity() == target) {
                 self.out.warnings.push(format!(
                     "{kind} {name}: {}: before you switch over, remove the field as docs/guide/gitops.md says",
                     manifest::ZERO_REPLICAS

@@ -153,14 +153,13 @@ impl Manifest {
         ])
     }
 
-    /// Returns the workload among `manifests` that this autoscaler scales, if applying it sets 0 replicas. One with a
-    /// UID comes from a cluster, and only shows its current count.
-    pub(crate) fn target_with_zero_replicas<'a>(&self, manifests: &'a [Self]) -> Option<&'a Self> {
-        manifests.iter().find(|it| {
-            it.object["spec"]["replicas"] == 0
-                && it.identity() == self.target()
-                && it.object["metadata"]["uid"].is_null()
-        })
+    /// Returns the replica count that applying the object sets. One with a UID comes from a cluster, and only shows its
+    /// current count.
+    pub(crate) fn applied_replicas(&self) -> Option<f64> {
+        if !self.object["metadata"]["uid"].is_null() {
+            return None;
+        }
+        self.object["spec"]["replicas"].as_f64()
     }
 
     /// Returns whether an autoscaler scales its target: it is neither in a dry run, nor paused, nor disabled in both

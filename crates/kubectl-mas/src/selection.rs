@@ -1,6 +1,5 @@
 //! The arguments that select autoscalers, as in kubectl: names, files, directories, namespaces and labels.
 
-use std::borrow::Borrow;
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -181,13 +180,13 @@ fn has_manifest_extension(file: &Path) -> bool {
 
 impl Filter {
     /// Reads a single word such as `hpa` as a kind, unless one of `manifests` is an autoscaler with that name.
-    pub(crate) fn resolve_kind(&mut self, manifests: impl IntoIterator<Item = impl Borrow<Manifest>>) {
+    pub(crate) fn resolve_kind(&mut self, manifests: &[Manifest]) {
         let [word @ Name { kind: None, .. }] = &self.names[..] else {
             return;
         };
         let has_name = |manifest: &Manifest| manifest.is_autoscaler() && word.fits(&manifest.object);
         if let Some(kind) = kind(&word.name)
-            && !manifests.into_iter().any(|it| has_name(it.borrow()))
+            && !manifests.iter().any(has_name)
         {
             self.kind = Some(kind);
             self.names.clear();

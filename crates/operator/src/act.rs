@@ -33,10 +33,7 @@ pub(crate) enum Acted {
         effect: Effect,
     },
     /// The evaluation could not make a decision.
-    Blocked {
-        /// The reason why no decision was possible.
-        blocked: Box<Blocked>,
-    },
+    Blocked(Box<Blocked>),
 }
 
 /// The result of a scale write, or the reason why there was none.
@@ -62,16 +59,14 @@ pub(crate) enum Effect {
 impl Acted {
     /// Creates the result of a blocked evaluation.
     pub(crate) fn blocked(blocked: Blocked) -> Self {
-        Self::Blocked {
-            blocked: Box::new(blocked),
-        }
+        Self::Blocked(Box::new(blocked))
     }
 
     /// Returns the time of the evaluation.
     pub(crate) fn at(&self) -> Timestamp {
         match self {
             Self::Decided { decided, .. } => decided.seen.now,
-            Self::Blocked { blocked, .. } => blocked.now,
+            Self::Blocked(blocked) => blocked.now,
         }
     }
 
@@ -79,7 +74,7 @@ impl Acted {
     pub(crate) fn effect(&self) -> &Effect {
         match self {
             Self::Decided { effect, .. } => effect,
-            Self::Blocked { .. } => &Effect::Held,
+            Self::Blocked(_) => &Effect::Held,
         }
     }
 
@@ -87,7 +82,7 @@ impl Acted {
     pub(crate) fn decided(&self) -> Option<&Decided> {
         match self {
             Self::Decided { decided, .. } => Some(decided),
-            Self::Blocked { .. } => None,
+            Self::Blocked(_) => None,
         }
     }
 }
@@ -97,11 +92,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
     match plan {
         Plan::Follow(mut decided) => {
             let effect = match decided.decision.change() {
-                Some(change) if decided.seen.mode == Mode::Active => {
-                    let attempt = attempt_for_decision(&decided, change);
-                    let max_wait = max_queue_wait(&decided.decision);
-                    write(context, autoscaler, &decided.seen.target, attempt, max_wait).await
-                }
+                Some(change) if decided.seen.mode == Mode::Active => write(context, autoscaler, &decided, change).await,
                 Some(_) | None => Effect::Held,
             };
             if matches!(effect, Effect::Scaled { .. }) {
@@ -110,7 +101,7 @@ pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Pl
             }
             Acted::Decided { decided, effect }
         }
-        Plan::Blocked(blocked) => Acted::Blocked { blocked },
+        Plan::Blocked(blocked) => Acted::Blocked(blocked),
     }
 }
 
@@ -125,7 +116,7 @@ fn max_queue_wait(decision: &Decision) -> Duration {
     }
 }
 
-fn attempt_for_decision(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
+fn attempt(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
     ScaleAttempt {
         target_uid: seen.target.uid.clone(),
         taken_from: seen.target.applied_by.clone(),
@@ -144,10 +135,10 @@ fn attempt_for_decision(Decided { decision, seen, .. }: &Decided, (from, to): (R
 async fn write(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    target: &TargetView,
-    attempt: ScaleAttempt,
-    max_wait: Duration,
+    decided: &Decided,
+    change: (Replicas, Replicas),
 ) -> Effect {
+    let (target, attempt) = (&decided.seen.target, attempt(decided, change));
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
@@ -161,7 +152,7 @@ async fn write(
         return Effect::Queued;
     };
     let waited = autoscaler.queue_entry.waited.saturating_sub(before);
-    if waited > max_wait {
+    if waited > max_queue_wait(&decided.decision) {
         return Effect::Superseded;
     }
     if !waited.is_zero() && Box::pin(has_conflict(context, &autoscaler.snapshot)).await {

@@ -33,8 +33,8 @@ pub(crate) async fn update_marks(context: &Context, autoscaler: &mut Autoscaler,
         Acted::Decided { decided, effect } if decided.seen.spec.busy_pods.is_some() => {
             after_decision(context, autoscaler, decided, effect).await;
         }
-        Acted::Blocked { blocked, .. } if blocked.is_transient => {}
-        Acted::Decided { .. } | Acted::Blocked { .. } => remove_marks(context, autoscaler).await,
+        Acted::Blocked(blocked) if blocked.is_transient => {}
+        Acted::Decided { .. } | Acted::Blocked(_) => remove_marks(context, autoscaler).await,
     }
 }
 

@@ -104,18 +104,12 @@ fn unreported_changes(
 
 fn outcome(acted: &Acted) -> EvaluationOutcome {
     match (acted.effect(), acted) {
-        (Effect::Held, Acted::Blocked { .. }) => EvaluationOutcome::Inert,
+        (Effect::Held, Acted::Blocked(_)) => EvaluationOutcome::Inert,
         (Effect::Held, Acted::Decided { .. }) => EvaluationOutcome::Unchanged,
         (Effect::Scaled { .. }, _) => EvaluationOutcome::Changed,
         (Effect::Queued, _) => EvaluationOutcome::Queued,
         (Effect::Superseded | Effect::Failed(_), _) => EvaluationOutcome::Failed,
     }
-}
-
-/// Explains the change to `to` replicas, for the log and the event.
-fn why(acted: &Acted, to: Replicas) -> String {
-    let why = acted.decided().map(|decided| explain::why(&decided.decision, to));
-    why.unwrap_or_default()
 }
 
 /// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
@@ -129,9 +123,11 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
         (Effect::Held, Some(decided)) => {
             tracing::debug!(%namespace, %name, summary = %explain::summary(&decided.decision), "held");
         }
-        (Effect::Scaled { from, to }, _) => log_scaled(&autoscaler.snapshot, *from, *to, &why(acted, *to)),
+        (Effect::Scaled { from, to }, Some(decided)) => {
+            log_scaled(&autoscaler.snapshot, *from, *to, &explain::why(&decided.decision, *to));
+        }
         (Effect::Failed(error), _) => tracing::warn!(%namespace, %name, %error, "failed to scale"),
-        (Effect::Held, None) | (Effect::Queued | Effect::Superseded, _) => {}
+        (Effect::Held | Effect::Scaled { .. }, None) | (Effect::Queued | Effect::Superseded, _) => {}
     }
     log_changes(&autoscaler.snapshot, &autoscaler.membership, changes);
 }
@@ -223,8 +219,8 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
         events.push(EventNote::rescaled(*from, *to, why));
     }
-    if let Effect::Scaled { from, to } = acted.effect() {
-        events.push(EventNote::rescaled(*from, *to, &why(acted, *to)));
+    if let (Effect::Scaled { from, to }, Some(decided)) = (acted.effect(), acted.decided()) {
+        events.push(EventNote::rescaled(*from, *to, &explain::why(&decided.decision, *to)));
         events.extend(busy_pods_removed(acted));
     }
     events.extend(taken_over(autoscaler, acted));

@@ -296,7 +296,7 @@ impl Source {
     }
 
     /// Returns the parameters of [`Self::request`], for a request that `prometheus-http-query` cannot send. It supports
-    /// neither a transport, nor milliseconds, nor a POST with parameters in its URL.
+    /// neither a transport nor a POST with parameters in its URL.
     fn instant_parameters(&self, text: &str) -> Vec<(&'static str, String)> {
         let timeout = self.settings.query_timeout.as_millis();
         vec![("query", text.to_owned()), ("timeout", format!("{timeout}ms"))]

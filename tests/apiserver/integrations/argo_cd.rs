@@ -44,8 +44,7 @@ fn sync_options(is_server_side: bool) -> Value {
 /// Runs the guide's step that ends Argo CD's ownership of `spec.replicas`.
 async fn end_ownership(env: &TestEnv, is_server_side: bool) {
     let command = if is_server_side {
-        let one_more = env.replicas("Deployment", "web").await + 1;
-        marked("end-server-side-ownership")[0].replace('6', &one_more.to_string())
+        marked("end-server-side-ownership").remove(0)
     } else {
         format!("{EDITOR}\n{}", marked("end-client-side-ownership")[0])
     };

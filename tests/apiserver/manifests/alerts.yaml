@@ -103,7 +103,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe shows why.'
+        summary: 'shop/web is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
   - {alertname: MetricAutoscalerNotReady, eval_time: 25m}
 - name: an autoscaler stays unready while the reason changes
@@ -120,7 +120,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe shows why.'
+        summary: 'shop/web is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: an autoscaler is Ready without a usable metric
   interval: 1m
@@ -133,7 +133,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe shows why.'
+        summary: 'shop/web is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: the check for conflicting autoscalers never completes
   interval: 1m
@@ -147,7 +147,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web does not scale; kubectl describe shows why.'
+        summary: 'shop/web is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: one target is contended every twelve minutes, and another only once
   interval: 1m
@@ -158,6 +158,25 @@ tests:
     values: '1x9 stale _x40'
   alert_rule_test:
   - {alertname: MetricAutoscalerContended, eval_time: 29m}
+  - alertname: MetricAutoscalerContended
+    eval_time: 35m
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: shop, name: web}
+      exp_annotations:
+        summary: 'Another controller keeps changing the replica count of the target of shop/web.'
+        runbook_url: docs/guide/operate.md#metricautoscalercontended
+- name: a tool goes on resetting one target every five minutes, and stops resetting another
+  interval: 1m
+  input_series:
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="False",reason="Contended"}
+    values: '1x2 stale _x40'
+  - series: metric_autoscaler_current_replicas{namespace="shop",name="web"}
+    values: '8 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3'
+  - series: metric_autoscaler_condition{namespace="shop",name="db",type="Ready",status="False",reason="Contended"}
+    values: '1x2 stale _x40'
+  - series: metric_autoscaler_current_replicas{namespace="shop",name="db"}
+    values: '8 2 8x3 2 8x20 7x20'
+  alert_rule_test:
   - alertname: MetricAutoscalerContended
     eval_time: 35m
     exp_alerts:

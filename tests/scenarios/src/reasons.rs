@@ -19,7 +19,7 @@ pub const WORDS: [(&[&str], &str); 38] = [
     (&[PAUSED], "the mode is Paused: nothing is measured"),
     (
         &[CONTENDED],
-        "another writer has undone the operator's changes twice: nothing is written (R22)",
+        "another writer has undone the operator's changes twice: only scale-ups are written (R22)",
     ),
     (&["disabled"], "spec.replicas is 0, which pauses autoscaling (R12)"),
     (

@@ -132,7 +132,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         REPLICAS_RESET,
-        "A tool has changed the replica count while it wrote the whole workload, or has reverted two changes within ten minutes. The operator goes on scaling. Always a Warning.",
+        "A tool has changed the replica count while it wrote the whole workload, or has reverted two changes within ten minutes. The operator goes on scaling. Always a Warning. It is not sent while Ready has the reason Contended.",
     ),
     (
         ZERO_REPLICAS_APPLIED,
@@ -231,7 +231,7 @@ reasons! {
     /// The target is at 0, which pauses the autoscaler, and that 0 was written to the workload instead of its scale
     /// subresource. Usually its manifest has replicas: 0. The message names the writer.
     ZERO_REPLICAS_APPLIED = "ZeroReplicasApplied", LIMITED,
-        "Remove replicas from the manifest and apply it, which starts one replica. To pause on purpose without a Warning, use kubectl scale.";
+        "While the target is at 0, remove replicas from the manifest and apply it, which starts one replica. If the target runs again by then, do not just remove the field, but follow docs/guide/gitops.md. A pause with kubectl scale --replicas=0 causes no Warning.";
     /// The metrics recommend fewer replicas than minReplicas. Or the target had fewer than minReplicas, and the
     /// operator scaled it up. The message says which.
     TOO_FEW_REPLICAS = "TooFewReplicas", LIMITED, "To allow fewer replicas, lower minReplicas.";
@@ -262,12 +262,12 @@ reasons! {
     /// Contended).
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \
-         target never scales up.";
+         target never scales up. If Ready has the reason Contended, follow its message.";
     /// The policies of behavior.scaleDown do not allow a further scale-down now, or another writer reverts the
     /// operator's changes (see Contended).
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
-         the target never scales down.";
+         the target never scales down. If Ready has the reason Contended, follow its message.";
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
@@ -336,9 +336,9 @@ reasons! {
     /// The target belongs to another controller, which sets its replicas. The message names this owner.
     TARGET_MANAGED = "TargetManaged", CANNOT_ACT,
         "Delete the autoscaler, and apply it again with the owner in scaleTargetRef. If the owner sets only the initial replica count, set spec.ownerCheck: Disabled.";
-    /// Another writer keeps reverting the operator's changes. The message names that writer. The operator still scales
-    /// up, but not down. It does not scale at all with spec.membership, or if a tool applies the replicas field of a
-    /// target that a controller owns.
+    /// Another writer sets the replica count, and the message names it. While that writer keeps reverting changes, the
+    /// operator only scales up, or with spec.membership not at all. It also does not scale if a tool applies
+    /// spec.replicas, and there is spec.membership or a controller owns the target.
     CONTENDED = "Contended", CANNOT_ACT,
         "Do not just remove the field from the manifest, because the target can then fall to 1 replica. docs/guide/gitops.md has the steps for each tool.";
     /// The operator lacks an RBAC permission that it needs. The message names the permission.

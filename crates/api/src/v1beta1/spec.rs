@@ -128,8 +128,8 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_checks: Option<DataChecks>,
     /// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set
-    /// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. The operator still
-    /// backs off if the owner reverts its changes. Default Enabled.
+    /// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. If the owner keeps
+    /// reverting the operator's changes, the operator reports Contended, and only scales up. Default Enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner_check: Option<OwnerCheck>,
     /// Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the

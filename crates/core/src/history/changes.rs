@@ -196,6 +196,7 @@ impl Changes {
 
     /// Returns whether a change was reverted at `now`, and another within the ten minutes before (R22).
     pub fn is_reverted_again(&self, now: Timestamp) -> bool {
+        // A conflict ends `CONTENTION_SPAN` after its last reversal.
         self.contention(now)
             .is_some_and(|found| found.until.duration_since(now) == CONTENTION_SPAN)
     }
@@ -222,16 +223,11 @@ impl Changes {
         })
     }
 
-    /// Returns the time of the operator's last change, if another writer reverted it within `soon`. Also returns the
-    /// time of the operator's previous change to the same count.
-    pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
-        let is_ours = |change: &Change| change.cause == ChangeCause::Ours;
-        let index = self.changes.iter().rposition(is_ours)?;
-        let before = self.changes[..index]
-            .iter()
-            .rfind(|change| is_ours(change) && change.to == self.changes[index].to);
+    /// Returns the time of the operator's last change, if another writer reverted it within `soon`.
+    pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<Timestamp> {
+        let index = self.changes.iter().rposition(|change| change.cause == ChangeCause::Ours)?;
         let is_reverted = (index + 1..self.changes.len()).any(|index| self.is_reversal(index, soon));
-        is_reverted.then(|| (self.changes[index].at, before.map(|change| change.at)))
+        is_reverted.then(|| self.changes[index].at)
     }
 
     /// Returns whether the change at `index` is a reversal: an external change back to, or past, a count that the

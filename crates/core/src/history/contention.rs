@@ -28,7 +28,8 @@ impl History {
         self.observe_contention(SignedDuration::MAX, policy, replicas, now)
     }
 
-    /// Returns the current conflict, if any. During one, no decision records external changes, so this does.
+    /// Returns the current conflict, if any, for a caller that makes no decision during one. Records external changes in
+    /// place of that decision.
     pub(crate) fn observe_contention(
         &mut self,
         soon: SignedDuration,

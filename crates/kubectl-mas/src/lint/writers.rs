@@ -48,34 +48,25 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
             findings.push((writer, mistake.locate(writer)));
         }
     }
-    // Skip workloads that have a UID. They come from a cluster, where `spec.replicas` is always set.
-    let is_applied = |workload: &&Manifest| workload.object["metadata"]["uid"].is_null();
-    for workload in manifests
-        .iter()
-        .filter(is_applied)
-        .filter(|it| it.object["spec"]["replicas"].is_number() && it.object["spec"]["replicas"] != 0)
-    {
-        if let Some(writer) = first.get(&workload.identity()) {
-            let message = format!(
-                "applying this manifest resets the replica count that {} {} has set",
-                writer.kind(),
-                writer.name()
-            );
-            // The user may be content with how an HPA or KEDA corrects the reset.
-            let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message).guessed(writer.kind() != KIND);
-            findings.push((writer, mistake.better(HAND_OVER.to_owned()).locate(workload)));
+    for workload in manifests.iter().filter(|it| it.applied_replicas().is_some()) {
+        let is_zero = workload.applied_replicas() == Some(0.0);
+        let mut writer = first.get(&workload.identity()).copied();
+        if is_zero && writer.is_none() {
+            // Warn a dry run too: KEDA restarts the pods after such an apply, but an active MetricAutoscaler will not.
+            let mut autoscalers = manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it));
+            writer = autoscalers.find(|it| it.target() == workload.identity());
         }
-    }
-    // A dry run counts too, because it is the first step from KEDA, which starts the pods again after such an apply.
-    for autoscaler in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
-        let is_first = first
-            .get(&autoscaler.target())
-            .is_none_or(|writer| std::ptr::eq(*writer, autoscaler));
-        if is_first && let Some(workload) = autoscaler.target_with_zero_replicas(manifests) {
-            let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", ZERO_REPLICAS)
-                .guessed(autoscaler.kind() != KIND || !autoscaler.acts());
-            findings.push((autoscaler, mistake.better(HAND_OVER.to_owned()).locate(workload)));
-        }
+        let Some(writer) = writer else { continue };
+        let message = if is_zero {
+            ZERO_REPLICAS.to_owned()
+        } else {
+            let [_, kind, name] = writer.identity();
+            format!("applying this manifest resets the replica count that {kind} {name} has set")
+        };
+        // The user may be content with how an HPA or KEDA corrects the reset.
+        let is_guess = writer.kind() != KIND || !writer.acts();
+        let mistake = Mistake::new(Rule::TwoWriters, "/spec/replicas", message).guessed(is_guess);
+        findings.push((writer, mistake.better(HAND_OVER.to_owned()).locate(workload)));
     }
     findings
 }

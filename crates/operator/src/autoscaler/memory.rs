@@ -38,7 +38,7 @@ pub(crate) struct Memory {
     /// An earlier scale write without a response that, as the current evaluation found, was applied.
     pub confirmed: Option<ScaleAttempt>,
     /// The writer that reverts the operator's changes, during a conflict (R22).
-    pub contender: Option<String>,
+    pub reverter: Option<String>,
     /// The time when the target's rollout last made progress, and the number of updated replicas at that time.
     pub rollout_since: Option<(Timestamp, Replicas)>,
     /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
@@ -94,7 +94,7 @@ impl Memory {
             target_kind: None,
             unconfirmed: None,
             confirmed: None,
-            contender: None,
+            reverter: None,
             latencies: BTreeMap::new(),
             rollout_since: None,
             denied_read: Denial::default(),
@@ -123,13 +123,13 @@ impl Memory {
         attempt.is_some_and(|attempt| !attempt.is_over(now) && self.history.last_replicas != Some(attempt.to))
     }
 
-    /// Returns the other writer in a conflict. The target names only its last writer, which may by now be the operator,
-    /// or a user who has scaled it by hand.
-    pub(crate) fn contender(&mut self, target: &TargetView) -> Option<&str> {
-        if self.contender.is_none() || !target.is_set_through_scale && target.last_set_by.is_some() {
-            self.contender.clone_from(&target.last_set_by);
+    /// Records and returns the writer that reverts the operator's changes. Only a deployment tool replaces the first
+    /// name, because the target's last writer may by now be a user who has scaled it by hand.
+    pub(crate) fn note_reverter(&mut self, target: &TargetView) -> Option<&str> {
+        if self.reverter.is_none() || (target.is_set_with_workload && target.last_set_by.is_some()) {
+            self.reverter.clone_from(&target.last_set_by);
         }
-        self.contender.as_deref()
+        self.reverter.as_deref()
     }
 
     /// Sets the target's UID. Resets the history if the target was recreated under the same name.

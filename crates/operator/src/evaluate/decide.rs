@@ -75,8 +75,8 @@ impl Decided {
 }
 
 impl Plan {
-    /// Stores the decision's history in `memory`, and returns the plan. The decision may have found that another writer
-    /// reverted the replicas once too often. That limits it, or blocks it with `spec.membership` (R22).
+    /// Stores the decision's history in `memory`, and returns the plan. If another writer keeps reverting the
+    /// operator's changes, limits the decision, or with `spec.membership` blocks it (R22).
     pub(crate) fn decided(mut decided: Decided, has_members: bool, memory: &mut Memory) -> Self {
         let Seen {
             spec,
@@ -98,8 +98,10 @@ impl Plan {
             }));
         }
         match fight {
-            Some(fight) => decided.fight = Some((fight, explain::fight(fight, memory.contender(target)))),
-            None => memory.contender = None,
+            Some(fight) => decided.fight = Some((fight, explain::fight(fight, memory.note_reverter(target)))),
+            // Keep the name between a tool's late resets.
+            None if memory.history.changes.contention(*now).is_some() => {}
+            None => memory.reverter = None,
         }
         Self::Follow(Box::new(decided))
     }

@@ -154,6 +154,6 @@ fn intent_of(undecided: Intent, acted: &Acted) -> Intent {
     match acted {
         Acted::Decided { decided, .. } if decided.seen.mode != Mode::Active => undecided.stopped_by(Stop::NotActive),
         Acted::Decided { decided, .. } => undecided.decided(&decided.decision, decided.free.as_deref()),
-        Acted::Blocked { blocked, .. } => undecided.blocked(blocked.reason),
+        Acted::Blocked(blocked) => undecided.blocked(blocked.reason),
     }
 }

@@ -40,7 +40,7 @@ pub(crate) fn after(
     now: Timestamp,
 ) -> MetricAutoscalerStatus {
     let mut status = match acted {
-        Acted::Blocked { blocked } => blocked_status(stored, blocked),
+        Acted::Blocked(blocked) => blocked_status(stored, blocked),
         Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, stored, decided, effect),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
@@ -209,17 +209,12 @@ pub(crate) fn summary(decided: &Decided) -> String {
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
-    let notes = other_writer(decided).into_iter().chain(notes.iter().cloned());
-    let parts: Vec<String> = flaws.iter().cloned().chain([text]).chain(notes).collect();
+    let zero = applied_zero(decided);
+    let fight = decided.fight.as_ref().map(|(_, message)| message);
+    let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
+    let notes = other_writer.into_iter().chain(notes);
+    let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
     parts.join("; ")
-}
-
-/// Describes the worst problem with another writer of `spec.replicas`, and its remedy (R22).
-fn other_writer(decided: &Decided) -> Option<String> {
-    match &decided.fight {
-        Some((_, message)) => Some(message.clone()),
-        None => applied_zero(decided).or_else(|| decided.seen.tool_ownership.clone()),
-    }
 }
 
 /// Describes a pause that is probably a mistake, because its 0 did not come through the scale subresource (R25).
@@ -228,8 +223,9 @@ fn applied_zero(Decided { decision, seen, .. }: &Decided) -> Option<String> {
         return None;
     }
     Some(format!(
-        "{} set spec.replicas to 0, so the target stays stopped whatever its load: remove replicas from the manifest \
-         and apply it, which starts one replica; to pause on purpose, use kubectl scale",
+        "{} set spec.replicas to 0, so the target stays stopped whatever its load: while it is at 0, remove replicas \
+         from the manifest and apply it, which starts one replica; if it runs again by then, do not just remove the \
+         field, but follow docs/guide/gitops.md",
         seen.target.last_set_by.as_ref()?
     ))
 }
@@ -346,16 +342,13 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
 
 /// Describes a change of the replica count that an active autoscaler has just found, if its writer is a deployment tool
 /// or has just reverted the operator's changes again. During a fight, `Ready` reports that instead (R22).
-pub(super) fn reset(
-    Decided {
-        decision, seen, fight, ..
-    }: &Decided,
-) -> Option<String> {
+pub(super) fn reset(decided: &Decided) -> Option<String> {
+    let Decided { decision, seen, .. } = decided;
     let change = decision.trail.foreign_change?;
     let is_repeated = decision.history.changes.is_reverted_again(decision.at);
     let is_reset = seen.target.is_set_with_workload || is_repeated;
     let by = seen.target.last_set_by.as_deref().unwrap_or("another writer");
-    (is_reset && fight.is_none() && seen.mode == Mode::Active).then(|| explain::reset(change, by))
+    (is_reset && decided.fight.is_none() && seen.mode == Mode::Active).then(|| explain::reset(change, by))
 }
 
 /// Keeps the newest lines, and clips them to the limits of the schema.

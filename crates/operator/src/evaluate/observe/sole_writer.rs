@@ -144,7 +144,7 @@ pub(super) fn tool_ownership(input: &Input<'_>, target: &TargetView) -> Option<S
     let consequence = if must_leave_to_tool(input, target) {
         "so an active autoscaler does not scale it"
     } else {
-        "so its next apply after a change may fail or reset the replica count"
+        "so once the operator has scaled it, that tool's next apply may fail or reset the replica count"
     };
     Some(format!(
         "{tool} applies spec.replicas of {kind} {name}, {consequence}: {OWNERSHIP_REMEDY}"
@@ -166,7 +166,7 @@ pub(in crate::evaluate) fn contended_with_members(
 ) -> Option<String> {
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);
     let contention = memory.history.stand_back_with_members(policy, replicas, now)?;
-    Some(explain::contended(contention, memory.contender(target)))
+    Some(explain::contended(contention, memory.note_reverter(target)))
 }
 
 #[cfg(test)]

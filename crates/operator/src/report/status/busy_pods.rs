@@ -13,7 +13,7 @@ use crate::autoscaler::busy_pods::BusyPodsState;
 pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let busy_pods = autoscaler.busy_pods.as_deref();
     status.scale_down_waiting_since = busy_pods.and_then(|it| it.waiting_since).map(time);
-    if matches!(acted, Acted::Blocked { blocked, .. } if blocked.is_transient) {
+    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
         return;
     }
     let verdict = busy_pods.and_then(able_to_select);

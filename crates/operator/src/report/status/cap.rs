@@ -16,7 +16,7 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     let cap = autoscaler.memory.cap;
     status.replica_cap = cap.map(|cap| cap.replicas.as_i32());
     status.replica_cap_until = cap.and_then(|cap| cap.expires).map(time);
-    if matches!(acted, Acted::Blocked { blocked, .. } if blocked.is_transient) {
+    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
         return;
     }
     let verdict = acted.decided().and_then(|decided| verdict(cap, &decided.seen));

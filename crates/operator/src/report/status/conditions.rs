@@ -105,7 +105,7 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
 /// Sets the four conditions that every autoscaler has.
 pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let findings = match acted {
-        Acted::Blocked { blocked, .. } => blocked_findings(blocked),
+        Acted::Blocked(blocked) => blocked_findings(blocked),
         Acted::Decided { decided, effect } => {
             let limited = scaling_limited(decided);
             let able = able_to_scale(conditions, &autoscaler.membership, decided, effect, &limited);
@@ -404,7 +404,7 @@ fn scaling_limited(decided: &Decided) -> Finding {
             Direction::Up => reason::SCALE_UP_LIMIT,
             Direction::Down => reason::SCALE_DOWN_LIMIT,
         };
-        let why = "another writer reverts the operator's changes, so this one waits; see the Ready condition";
+        let why = "the change waits, because another writer reverts the operator's changes; see the Ready condition";
         return (Status::True, reason, why.to_owned());
     }
     let decision = &decided.decision;

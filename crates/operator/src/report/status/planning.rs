@@ -27,8 +27,8 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     match acted {
         Acted::Decided { decided, .. } => set(FeatureCondition::ForecastAvailable, forecast_available(&decided.seen)),
         // Keep the condition, because a brief problem must not restart the timer of its alert.
-        Acted::Blocked { blocked, .. } if blocked.is_transient => {}
-        Acted::Blocked { .. } => set(FeatureCondition::ForecastAvailable, None),
+        Acted::Blocked(blocked) if blocked.is_transient => {}
+        Acted::Blocked(_) => set(FeatureCondition::ForecastAvailable, None),
     }
 }
 
