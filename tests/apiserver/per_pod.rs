@@ -245,21 +245,21 @@ async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() 
     backdate(&env, &pods).await;
     join_all(pods.iter().map(|pod| set(&env, pod, 40.0))).await;
     let _operator = env.operator().await;
-    // The first scale-down removes two pods. The remaining pods still read 40, which calls for another one.
+    // The first scale-down removes two pods, or only one if two pods are still too new to be measured. The remaining
+    // pods still read 40, which calls for another one.
     autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
-    let (message, until) = eventually_slowly("the first scale-down has happened", DEADLINE, || async {
+    let (message, status) = eventually_slowly("the first scale-down has happened", DEADLINE, || async {
         let status = env.status("web").await;
-        let limited = status
-            .conditions
-            .into_iter()
-            .find(|condition| condition.reason == "AwaitingSamples");
-        limited
-            .map(|condition| (condition.message, status.next_change_time))
-            .ok_or("not yet")
+        let limited = status.conditions.iter().find(|it| it.reason == "AwaitingSamples");
+        match limited {
+            Some(condition) if !status.decisions.is_empty() => Ok((condition.message.clone(), status)),
+            Some(_) | None => Err("not yet"),
+        }
     })
     .await;
     assert_mentions(&message, &["load"]);
-    assert!(until.is_some());
-    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
+    assert!(status.next_change_time.is_some());
+    assert_eq!(status.decisions.len(), 1, "{status:?}");
+    assert!([2, 3].contains(&env.replicas("StatefulSet", "web").await));
     env.wait_wanted("StatefulSet", "web", 1).await;
 }
