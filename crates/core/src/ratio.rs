@@ -96,26 +96,15 @@ impl fmt::Display for Ratio {
 
 /// Compares `a.0 * a.1` with `b.0 * b.1` without overflow.
 fn cmp_products(a: (u128, u128), b: (u128, u128)) -> Ordering {
-    wide_product(a.0, a.1).cmp(&wide_product(b.0, b.1))
-}
-
-/// Returns the 256-bit product as `(high, low)`.
-fn wide_product(a: u128, b: u128) -> (u128, u128) {
-    const HALF: u32 = 64;
-    const MASK: u128 = (1 << HALF) - 1;
-    let (a_high, a_low) = (a >> HALF, a & MASK);
-    let (b_high, b_low) = (b >> HALF, b & MASK);
-    let low = a_low * b_low;
-    let (middle_one, middle_two) = (a_high * b_low, a_low * b_high);
-    let carry = (low >> HALF) + (middle_one & MASK) + (middle_two & MASK);
-    let high = a_high * b_high + (middle_one >> HALF) + (middle_two >> HALF) + (carry >> HALF);
-    (high, (carry << HALF) | (low & MASK))
+    let product = |(left, right): (u128, u128)| {
+        let (low, high) = left.carrying_mul(right, 0);
+        (high, low)
+    };
+    product(a).cmp(&product(b))
 }
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
 
     fn ratio(load: i64, goal: i64) -> Ratio {
@@ -160,22 +149,8 @@ mod tests {
     }
 
     #[test]
-    fn multiplication_to_256_bits_is_exact_for_the_largest_factors() {
-        // (2^128 - 1)^2 = 2^256 - 2^129 + 1
-        assert_eq!(wide_product(u128::MAX, u128::MAX), (u128::MAX - 1, 1));
-        assert_eq!(wide_product(1 << 127, 6), (3, 0));
-    }
-
-    proptest! {
-        #[test]
-        fn multiplication_to_256_bits_is_exact_for_small_factors(a in 0_u128..1 << 63, b in 0_u128..1 << 63) {
-            prop_assert_eq!(wide_product(a, b), (0, a * b));
-        }
-
-        #[test]
-        fn multiplication_to_256_bits_is_monotone_and_commutative(a in any::<u128>(), b in 1..u128::MAX) {
-            prop_assert!(wide_product(a, b) >= wide_product(a, b - 1));
-            prop_assert_eq!(wide_product(a, b), wide_product(b, a));
-        }
+    fn products_beyond_128_bits_are_compared_exactly() {
+        assert_eq!(cmp_products((1 << 127, 4), (u128::MAX, 2)), Ordering::Greater);
+        assert_eq!(cmp_products((1 << 127, 6), (3 << 126, 4)), Ordering::Equal);
     }
 }
