@@ -1,6 +1,8 @@
 //! The second part of the demo: a real etcd cluster scales up and down under writes. Each member leaves the cluster
 //! before its pod is removed.
 
+use std::cell::Cell;
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -8,6 +10,8 @@ use anyhow::{Error, Result, ensure};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::etcd::Writer;
 use autoscaler_testkit::kubelet::sets::{self, SetOptions};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -95,9 +99,11 @@ impl<'a> Members<'a> {
         step("etcd has 3 members", retry(|| reader.agree(3))).await?;
         let large = json!({"key": LARGE, "value": "0".repeat(133_332)});
         retry(|| reader.ask("etcd-0", "kv/put", &large)).await?;
+        let is_reading = Cell::new(true);
         let sizes = tokio::select! {
             never = writer.write() => match never {},
-            sizes = Box::pin(self.follow(&reader)) => sizes?,
+            never = Self::read(&reader, &is_reading) => match never {},
+            sizes = Box::pin(self.follow(&reader, &is_reading)) => sizes?,
         };
         let log = writer.into_write_log();
         for pod in ["etcd-0", "etcd-1", "etcd-2"] {
@@ -112,21 +118,40 @@ impl<'a> Members<'a> {
         Ok(())
     }
 
-    /// Prints a row for each change, and creates read load until the cluster reaches its peak. Returns the replica
+    /// Reads the large key five times a second while `is_reading` is set. A read does not wait for the earlier ones, so
+    /// the load does not fall on a busy machine.
+    async fn read(reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>, is_reading: &Cell<bool>) -> Infallible {
+        let large = json!({"key": LARGE, "serializable": true});
+        let mut pace = tokio::time::interval(Duration::from_millis(200));
+        let mut reads = FuturesUnordered::new();
+        loop {
+            tokio::select! {
+                _ = pace.tick() => {
+                    if is_reading.get() {
+                        reads.push(reader.ask("etcd-0", "kv/range", &large));
+                    }
+                }
+                // A read may fail while a member joins.
+                Some(_) = reads.next() => {}
+            }
+        }
+    }
+
+    /// Prints a row for each change, and clears `is_reading` when the cluster reaches its peak. Returns the replica
     /// counts that the cluster went through.
-    async fn follow(&self, reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>) -> Result<String> {
+    async fn follow(
+        &self,
+        reader: &Writer<impl AsyncFn(&str) -> Option<SocketAddr>>,
+        is_reading: &Cell<bool>,
+    ) -> Result<String> {
         let (client, began, zero) = (self.cluster.plane.client_as_admin(), Instant::now(), Timestamp::now());
         let now = || table::clock(zero, Timestamp::now());
-        let (mut observations, mut last, mut is_reading) = (Vec::new(), String::new(), true);
-        let (mut pace, large) = (tokio::time::interval(Duration::from_millis(200)), json!({"key": LARGE}));
+        let (mut observations, mut last) = (Vec::new(), String::new());
+        let mut pace = tokio::time::interval(Duration::from_millis(200));
         print_line(Tone::Title, HEADING);
         print_line(Tone::Load, &format!("{:>4}  a client reads 500 kB a second", now()));
         loop {
             pace.tick().await;
-            if is_reading {
-                // A read may fail while a member joins.
-                let _ = reader.ask("etcd-0", "kv/range", &large).await;
-            }
             let seen = retry(|| ETCD.get(&client)).await?;
             let (is_steady, (tone, operation)) = (seen.status["operation"].is_null(), operation(&seen));
             let (members, keys) = retry(|| members_and_key_count(reader)).await?;
@@ -134,8 +159,7 @@ impl<'a> Members<'a> {
             if std::mem::replace(&mut last, format!("{columns}{operation}")) != last {
                 print_line(tone, &format!("{:>4}  {columns}  {keys:>4}  {operation}", now()));
             }
-            if is_reading && is_steady && seen.ready == ETCD.replica_range.1 {
-                is_reading = false;
+            if is_steady && seen.ready == ETCD.replica_range.1 && is_reading.replace(false) {
                 print_line(Tone::Load, &format!("{:>4}  the client stops reading", now()));
             }
             ensure!(

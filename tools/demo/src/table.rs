@@ -75,7 +75,7 @@ impl Rows {
 }
 
 /// Describes the most important difference between two observations, if there is one.
-fn describe_change(last: &Observation, seen: &Observation) -> Option<(Tone, String)> {
+pub(crate) fn describe_change(last: &Observation, seen: &Observation) -> Option<(Tone, String)> {
     let [before, desired] = [last, seen].map(|it| it.status["desiredReplicas"].as_u64());
     // A hold that differs only in its end time is not a change.
     let gist = seen.hold().map(before_first_time);
@@ -94,6 +94,7 @@ fn describe_change(last: &Observation, seen: &Observation) -> Option<(Tone, Stri
         _ if desired < before => (Tone::ScaleDown, shorten(seen.last_reason()?, metric)),
         _ if gist.is_some_and(is_new) => (Tone::Plain, seen.hold()?.to_owned()),
         _ if (seen.replicas, seen.ready) == (last.replicas, last.ready) => return None,
+        _ if seen.ready > seen.replicas => (Tone::Plain, format!("{} stopping", seen.ready - seen.replicas)),
         _ => (Tone::Plain, format!("{} of {} ready", seen.ready, seen.replicas)),
     })
 }

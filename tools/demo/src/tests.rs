@@ -2,7 +2,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::json;
 
 use crate::scenario::{BROKERS, excerpt};
-use crate::table::Rows;
+use crate::table::{Rows, describe_change};
 use crate::workload::Observation;
 
 fn seen((replicas, ready): (u32, u32)) -> Observation {
@@ -40,6 +40,13 @@ fn demo_prints_one_row_for_each_decision_limit_or_error() {
     let error = row((5, 5), ("Ready", "False"), &"no metric can be read ".repeat(9));
     assert!(error.lines().count() > 1 && error.lines().skip(1).all(|line| line.len() <= 119));
     assert!(row((5, 5), well, "").ends_with("recovered"));
+}
+
+#[test]
+fn demo_counts_the_surplus_pods_of_a_slow_scale_down_as_stopping() {
+    let text = |before, after| describe_change(&seen(before), &seen(after)).unwrap().1;
+    assert_eq!(text((1, 4), (1, 3)), "2 stopping");
+    assert_eq!(text((4, 1), (4, 3)), "3 of 4 ready");
 }
 
 #[test]
