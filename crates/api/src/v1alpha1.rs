@@ -139,6 +139,8 @@ pub struct MetricAutoscalerSpec {
 
     /// The maximum number of replicas. Must be at least minReplicas.
     #[schemars(range(min = 1, max = i32::MAX))]
+    #[x_kube(validation = Rule::new("self != 0")
+        .message("maxReplicas must be at least 1: to stop the workload, run kubectl scale --replicas=0 on it, which pauses the autoscaler"))]
     pub max_replicas: i32,
 
     /// Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum

@@ -35,6 +35,12 @@ async fn error_for_a_minimum_above_the_maximum_shows_both_numbers(
 }
 
 #[tokio::test]
+async fn maximum_of_zero_is_rejected_with_the_way_to_stop_a_workload() {
+    let errors = format!("{:?}", rejected("maxReplicas", json!(0)).await);
+    assert!(errors.contains("kubectl scale --replicas=0"), "{errors}");
+}
+
+#[tokio::test]
 async fn minimum_equal_to_maximum_is_accepted() {
     let stored = submit(&autoscaler_with("minReplicas", json!(10))).await.unwrap();
     assert_eq!(stored["spec"]["minReplicas"], 10);

@@ -47,8 +47,7 @@ impl Validator {
         std::mem::take(&mut self.mistakes)
     }
 
-    /// Checks a value, and applies the defaults. Rules run only on values without other mistakes, so that one mistake
-    /// gives one finding.
+    /// Checks a value, and applies the defaults. One mistake gives one finding.
     fn check(&mut self, schema: &Value, value: &mut Value, place: &str) {
         let before = self.mistakes.len();
         // kubectl sends `2.0` as `2`.
@@ -67,12 +66,15 @@ impl Validator {
             }
             _ => {}
         }
-        if let Some(message) = out_of_bounds(schema, value).or_else(|| self.mismatch(schema, value)) {
-            self.mistakes.push(invalid(place, &message));
-        }
-        if self.mistakes.len() == before && !self.is_patch {
+        let violation = out_of_bounds(schema, value).or_else(|| self.mismatch(schema, value));
+        // `maxReplicas: 0` breaks both a bound and a rule. Report the rule, because its message has the remedy.
+        if self.mistakes.len() == before && !self.is_patch && (violation.is_none() || schema["type"] == "integer") {
             self.check_rules(schema, value, place);
+            if self.mistakes.len() > before {
+                return;
+            }
         }
+        self.mistakes.extend(violation.map(|message| invalid(place, &message)));
         if self.mistakes.len() == before && !self.is_patch && !has_fields(schema, value) {
             self.mistakes.push(invalid(place, &alternatives(schema)));
         }
