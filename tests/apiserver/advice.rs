@@ -1,5 +1,7 @@
 //! Each test makes a mistake, follows the advice to the letter, and checks the outcome.
 
+mod closed_loop;
+mod inflated;
 mod queries;
 mod setup;
 

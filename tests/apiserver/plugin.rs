@@ -60,7 +60,7 @@ fn hpa(name: &str) -> Value {
 }
 
 /// Returns a copy of an object with a JSON merge patch applied.
-fn patched(mut object: Value, patch: &Value) -> Value {
+pub(crate) fn patched(mut object: Value, patch: &Value) -> Value {
     json_patch::merge(&mut object, patch);
     object
 }
@@ -134,7 +134,7 @@ pub(crate) fn replica_counts(run: &Value) -> Vec<u64> {
 }
 
 /// Returns an autoscaler for the Deployment `web`, with the HPA's default behavior.
-fn autoscaler(metrics: &Value) -> Value {
+pub(crate) fn autoscaler(metrics: &Value) -> Value {
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
     let spec = json!({"scaleTargetRef": target, "maxReplicas": 20, "metrics": metrics});
     json!({"apiVersion": "metricautoscaler.dev/v1beta1", "kind": KIND, "metadata": {"name": "web"}, "spec": spec})

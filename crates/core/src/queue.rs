@@ -5,7 +5,7 @@
 
 mod load;
 
-pub use self::load::{NAME, QueueLoad, QueuePart, QueuePolicy};
+pub use self::load::{NAME, QueueLoad, QueuePart, QueuePolicy, may_wake};
 use crate::finding::queue_load;
 use crate::{
     Cause, Details, Evidence, Finding, MetricPolicy, MetricReading, PartialCause, Quantity, Reading, Replicas, Seconds,

@@ -2,6 +2,7 @@
 
 mod finding;
 mod fix;
+mod inflated;
 mod patches;
 mod planning;
 mod probes;
@@ -198,6 +199,13 @@ impl<'a> Linter<'a> {
                 }
                 mistakes.extend(queue::mistakes(&autoscaler));
                 self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
+                if let Some(archive) = self.archive
+                    && kind == KIND
+                {
+                    for (metric, mistake) in probes::wake_mistakes(archive, &autoscaler, manifest).await {
+                        findings.extend(mistake.locate_in_metric(manifest, metric));
+                    }
+                }
                 let workload = self.bases.workload(manifest);
                 for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
                     let mut own = self.check_query(&autoscaler, metric).await?;
@@ -285,6 +293,17 @@ impl<'a> Linter<'a> {
             let found = probes::run(archive, autoscaler, metric).await;
             mistakes.extend(found.mistakes);
             let about = format!("{} {}, metric {}", autoscaler.kind, autoscaler.name, metric.name());
+            match inflated::find(archive, &autoscaler.namespace, metric, &facts).await {
+                Ok(None) => {}
+                Ok(Some(cause)) => {
+                    // `UnreachableTarget` would advise a higher maximum, which is wrong for an inflated result.
+                    mistakes.retain(|it| it.rule != Rule::UnreachableTarget);
+                    mistakes.push(cause);
+                }
+                Err(error) => self.warnings.push(format!(
+                    "{about}: cannot check for series that inflate the load: {error:#}"
+                )),
+            }
             self.warnings
                 .extend(found.notes.iter().map(|note| format!("{about}: {note}")));
             self.notes

@@ -4,20 +4,11 @@ use autoscaler_api::v1beta1::{self, HpaSource};
 use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
-use autoscaler_promql::metric_names::{DURATIONS, QUEUES, RATIOS, has_word, is_duration};
-use autoscaler_promql::mistakes::QueryUse;
+use autoscaler_promql::metric_names::{is_duration, is_queue};
+use autoscaler_promql::mistakes::{QueryMistake, QueryUse};
 use autoscaler_promql::plan::Pitfall;
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::Value;
-
-/// The ends of the names of queue lengths that have none of these words.
-const QUEUE_ENDINGS: [&str; 5] = [
-    "messages_ready",
-    "messagesvisible",
-    "redis_key_size",
-    "redis_stream_length",
-    "rq_jobs",
-];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Metric {
@@ -131,15 +122,17 @@ impl Metric {
             .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
     }
 
-    /// Returns whether the names of the series that the metric reads suggest a queue length. A duration or a ratio
-    /// is not one, because it falls with more replicas.
+    /// Returns whether the names of the series that the metric reads suggest a queue length.
     pub(crate) fn is_a_queue(&self) -> bool {
-        self.series_names().iter().any(|name| {
-            (has_word(name, &QUEUES) || QUEUE_ENDINGS.iter().any(|ending| name.ends_with(ending)))
-                && !has_word(name, &DURATIONS)
-                && !has_word(name, &RATIOS)
-                && !name.ends_with("_total")
-        })
+        self.series_names().iter().any(|name| is_queue(name))
+    }
+
+    /// Finds a value that does not suit the type of the metric's target (R45).
+    pub(crate) fn wrong_target(&self) -> Option<QueryMistake> {
+        match self.query_use() {
+            Some(used) => used.wrong_target(),
+            None => QueryMistake::value_for_queue(self.series_names().first()?, self.policy.target?.kind()),
+        }
     }
 
     /// Returns whether the load is a total that does not depend on the replicas, so that a query of it could have a
@@ -168,7 +161,7 @@ impl Metric {
         !self.depends_on_replicas() && !self.is_memory() && !self.is_a_schedule()
     }
 
-    /// Returns the names of the series that the metric reads, in lower case.
+    /// Returns the names of the series that the metric reads.
     fn series_names(&self) -> Vec<String> {
         let plans = self.query.iter().filter_map(|query| query.plan().ok());
         let of_query = plans.flat_map(|plan| &plan.leaves).map(|leaf| leaf.selector.name());
@@ -181,6 +174,6 @@ impl Metric {
             self.spec.pods.as_ref().map(|pods| pods.metric.name.as_str()),
         ];
         let all = of_query.chain(of_adapter.into_iter().flatten());
-        all.map(str::to_ascii_lowercase).collect()
+        all.map(str::to_owned).collect()
     }
 }

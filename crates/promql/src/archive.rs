@@ -15,7 +15,7 @@ use crate::back_off;
 use crate::observer::NoObserver;
 use crate::response::{self, Labels, is_info};
 use crate::source::{Raw, Source, SourceConfig, SourceError, Transport, When};
-use crate::{PlannedQuery, ProbeContext, Prometheus};
+use crate::{PlannedQuery, PodNames, ProbeContext, Prometheus};
 
 /// A client for historical queries to one source. It neither caches responses nor retries requests.
 #[derive(Debug)]
@@ -114,6 +114,18 @@ impl Archive {
     pub async fn inspect(&self, query: &PlannedQuery, context: &ProbeContext) -> Vec<Cause> {
         let probes = self.probes.for_namespace(&context.namespace);
         probes.inspect(query, context, Instant::now() + self.deadline).await
+    }
+
+    /// Runs the wake check (R25) for a target whose pods have these `names`. Returns why the query could not wake it.
+    pub async fn obstacle_to_waking(
+        &self,
+        query: &PlannedQuery,
+        namespace: &str,
+        names: Option<&PodNames>,
+    ) -> Option<Cause> {
+        let probes = self.probes.for_namespace(namespace);
+        let deadline = Instant::now() + self.deadline;
+        probes.would_wake(query, &[], names, deadline).await.err()
     }
 
     /// Sends one instant or range query. `namespace` selects the tenant of a multi-tenant source.

@@ -7,9 +7,9 @@ use std::time::Duration;
 use autoscaler_core::{RangeAdvice, TargetKind};
 use jiff::SignedDuration;
 
-use crate::metric_names::{QUEUES, has_word, is_duration};
-use crate::plan::Aggregation::{Extreme, Mean, Total};
-use crate::plan::{Fix, Measure, Pitfall, PlannedQuery, QueryPlan};
+use crate::metric_names::{QUEUES, has_word, is_duration, is_queue_length, is_response_time};
+use crate::plan::Aggregation::{Extreme, Mean, Series, Total};
+use crate::plan::{Fix, Leaf, Measure, Pitfall, PlannedQuery, QueryPlan};
 
 /// The annotation that silences rules of `lint` for one autoscaler. Its value lists their names.
 pub const LINT_IGNORE: &str = "metricautoscaler.dev/lint-ignore";
@@ -20,9 +20,33 @@ pub fn ignored_rules(list: &str) -> impl Iterator<Item = &str> {
         .filter(|word| !word.is_empty())
 }
 
+/// The kind of a mistake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MistakeKind {
+    /// A counter without a rate.
+    CounterWithoutRate,
+    /// The length of a queue with a target of type `value`.
+    ValueForQueue,
+    /// Any other result that does not suit the type of its target.
+    UnreachableTarget,
+}
+
+impl MistakeKind {
+    /// Returns the name of the rule of `lint` that reports this mistake, which also silences it.
+    pub const fn rule(self) -> &'static str {
+        match self {
+            Self::CounterWithoutRate => "CounterWithoutRate",
+            Self::ValueForQueue => "ValueForQueue",
+            Self::UnreachableTarget => "UnreachableTarget",
+        }
+    }
+}
+
 /// A mistake in a query, or in the type of its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueryMistake {
+    /// The kind of the mistake.
+    pub kind: MistakeKind,
     /// What is wrong, and its effect.
     pub message: String,
     /// What must be true for this to be a mistake. `None` if that is known.
@@ -66,6 +90,24 @@ impl fmt::Display for Remedy {
 }
 
 impl QueryMistake {
+    /// Finds a metric that is named like the length of a queue, and has a target of type `value`. It applies to the
+    /// metrics of an adapter too.
+    pub fn value_for_queue(name: &str, target: TargetKind) -> Option<Self> {
+        if target != TargetKind::Value || !is_queue_length(name) {
+            return None;
+        }
+        Some(Self {
+            kind: MistakeKind::ValueForQueue,
+            message: format!(
+                "{name} is named like a queue, and with a target of type value, a long queue multiplies the replicas \
+                 at every decision, up to maxReplicas"
+            ),
+            condition: Some("it is the length of a queue".to_owned()),
+            remedy: Remedy::AverageValue,
+            is_likely: true,
+        })
+    }
+
     /// Returns the remedy with its condition.
     pub fn advice(&self) -> String {
         match &self.condition {
@@ -121,6 +163,7 @@ impl QueryUse<'_> {
             .with_rate(range)
             .unwrap_or_else(|| format!("rate({name}[…]) in place of {name}"));
         Some(QueryMistake {
+            kind: MistakeKind::CounterWithoutRate,
             message: format!("{name} {what}, and without a rate, a counter only drives the replica count up"),
             condition: is_counter.is_none().then(|| format!("{name} is a counter")),
             remedy: Remedy::Query { target, query },
@@ -148,7 +191,12 @@ impl QueryUse<'_> {
         if self.is_per_pod {
             return None;
         }
-        let (message, (condition, remedy)) = match (self.target?, plan.load) {
+        let target = self.target?;
+        if let Some(mistake) = queue_with_value(plan, target) {
+            return Some(mistake);
+        }
+        let has_name = |fits: fn(&str) -> bool| plan.leaves.iter().any(|leaf| fits(leaf.selector.name()));
+        let (message, (condition, remedy)) = match (target, plan.load) {
             (TargetKind::AverageValue, _) if plan.is_quantile => (
                 "the query returns a quantile, and averageValue divides it by the replica count",
                 ("it is a latency", Remedy::Value),
@@ -156,9 +204,17 @@ impl QueryUse<'_> {
             (TargetKind::AverageValue, Some((Total, _) | (Extreme, Measure::Concurrency | Measure::Other))) => {
                 return None;
             }
+            (TargetKind::AverageValue, Some((Series | Extreme, Measure::Duration))) if has_name(is_response_time) => (
+                "the query returns a duration, and averageValue divides it by the replica count",
+                ("it is a latency", Remedy::Value),
+            ),
+            (TargetKind::AverageValue, Some((Series | Extreme, Measure::Ratio))) => (
+                "the query returns a ratio, not a total, and averageValue divides it by the replica count",
+                self.remedy_for_average_value(plan),
+            ),
             (TargetKind::AverageValue, load) if plan.is_mean || matches!(load, Some((Mean, _))) => (
-                "the query returns an average, and averageValue divides it by the replica count again",
-                self.divided_mean(plan),
+                "the query returns an average or a ratio, and averageValue divides it by the replica count again",
+                self.remedy_for_average_value(plan),
             ),
             (TargetKind::Value, Some((Mean, Measure::Rate))) => (
                 "a mean of rates lags behind new pods, so a target of type value adds too many replicas",
@@ -175,6 +231,7 @@ impl QueryUse<'_> {
             (TargetKind::AverageValue | TargetKind::Value | TargetKind::Utilization, _) => return None,
         };
         Some(QueryMistake {
+            kind: MistakeKind::UnreachableTarget,
             message: message.to_owned(),
             condition: Some(condition.to_owned()),
             remedy,
@@ -185,9 +242,16 @@ impl QueryUse<'_> {
 
     /// Returns a condition and its remedy. That is a sum for a mean over pods, because a target of type `value` would
     /// multiply the old mean by new pods that have no rate yet (R8).
-    fn divided_mean(self, plan: &QueryPlan) -> (&'static str, Remedy) {
+    fn remedy_for_average_value(self, plan: &QueryPlan) -> (&'static str, Remedy) {
         const KEEP: &str = "keep the target value";
         let is_latency = plan.latency_range.is_some() || plan.leaves.iter().any(|it| is_duration(it.selector.name()));
+        let is_about_outcomes = |it: &Leaf| {
+            has_word(
+                it.selector.name(),
+                &["error", "errors", "failed", "failures", "hit", "hits", "success"],
+            )
+        };
+        let may_be_utilization = !is_latency && !plan.leaves.iter().any(is_about_outcomes);
         // A mean of something unknown, such as a difference, counts as one of a gauge.
         let has_total = !is_latency && self.query.with_fixes(&[Fix::Total]).is_some();
         let load = if plan.load.is_none() && has_total {
@@ -201,11 +265,13 @@ impl QueryUse<'_> {
                 "it is the mean load of the target's pods (for copies of one total, use max; for a latency, use value)",
                 self.total(KEEP),
             ),
-            Some((Mean, Measure::Ratio)) if !is_latency => (
+            Some((Mean | Extreme, Measure::Ratio | Measure::Quotient)) if may_be_utilization => (
                 "it is a utilization of the pods (for another ratio, use value)",
                 Remedy::Query {
                     target: Some(KEEP),
-                    query: "the sum of their ratios, inside any smoothing such as avg_over_time".to_owned(),
+                    query: self.query.with_fixes(&[Fix::SumOfRatios]).unwrap_or_else(|| {
+                        "the sum of their ratios, inside any smoothing such as avg_over_time".to_owned()
+                    }),
                 },
             ),
             Some(_) | None => (
@@ -224,6 +290,21 @@ impl QueryUse<'_> {
         let target = Some(target);
         Remedy::Query { target, query }
     }
+}
+
+/// Finds a query that returns the length of a queue, and has a target of type `value`.
+fn queue_with_value(plan: &QueryPlan, target: TargetKind) -> Option<QueryMistake> {
+    let may_be_length = matches!(plan.load, None | Some((Series | Total | Extreme, Measure::Other)));
+    if !may_be_length || plan.is_mean || plan.is_quantile {
+        return None;
+    }
+    let mut names = plan.leaves.iter().map(|leaf| leaf.selector.name());
+    let mut mistake = names.find_map(|name| QueryMistake::value_for_queue(name, target))?;
+    if matches!(plan.load, Some((Extreme, _))) {
+        let condition = "it is the length of a queue (if each pod has its own, also use sum in place of max)";
+        mistake.condition = Some(condition.to_owned());
+    }
+    Some(mistake)
 }
 
 #[cfg(test)]
@@ -267,6 +348,30 @@ mod tests {
             ("avg(a) * count(up)", AverageValue),
             ("sum(a) / max(capacity)", AverageValue),
             ("avg_over_time(sum(busy / most)[3m:15s])", AverageValue),
+            ("sum(vllm:kv_cache_usage_perc)", AverageValue),
+            ("max(sum by (cluster) (gpu_utilization))", AverageValue),
+            ("namespace:gpu_utilization:sum", AverageValue),
+            ("sum(gpu_utilization) / max(gpus)", AverageValue),
+            ("max(messages_per_sec)", AverageValue),
+            ("max(vllm:kv_cache_usage_perc)", Value),
+            ("avg(vllm:num_requests_waiting)", Value),
+            ("sum(queue_depth) / scalar(count(up))", Value),
+            ("sum(queue_depth) / sum(rate(done_total[2m]))", Value),
+            ("max(triton_average_queue_size)", Value),
+            ("max(exporter_queue_size) / max(exporter_queue_capacity)", Value),
+            ("max(nodejs_eventloop_lag_p99)", Value),
+            ("max(queueLatency)", Value),
+            ("max(sidekiq_queue_latency_seconds)", AverageValue),
+            ("job:container_cpu_usage", AverageValue),
+            (
+                "max(sidekiq_queue_latency_seconds) and on () max(queue_depth) > 0",
+                Value,
+            ),
+            ("time() - min(queue_oldest_timestamp)", Value),
+            (
+                "histogram_quantile(0.9, sum by (le) (rate(queue_size_bucket[2m])))",
+                Value,
+            ),
         ] {
             assert_eq!(find(query, target), None, "{query}");
         }
@@ -326,6 +431,47 @@ mod tests {
             ),
             (
                 "avg(avg_over_time((threads_busy{namespace='shop'} / threads_max{namespace='shop'})[3m:15s]))",
+                AverageValue,
+                true,
+            ),
+            ("max by (queue) (sidekiq_queue_backlog)", Value, true),
+            (
+                "sum(rabbitmq_queue_messages_ready) + sum(running) or vector(0)",
+                Value,
+                true,
+            ),
+            ("max(vllm:kv_cache_usage_perc{namespace='shop'})", AverageValue, true),
+            (
+                "100 * max(max_over_time(DCGM_FI_DEV_GPU_UTIL[1m])) or vector(0)",
+                AverageValue,
+                true,
+            ),
+            ("avg_over_time(max(busy / most)[3m:15s])", AverageValue, true),
+            ("max(sum by (pod) (busy) / sum by (pod) (most))", AverageValue, true),
+            ("service:errors:ratio", AverageValue, true),
+            ("max(rate(errors_total[2m]) / rate(all_total[2m]))", AverageValue, true),
+            ("max(cpuUtilization) or max(gpu_utilization)", AverageValue, true),
+            ("max(http_request_latency_seconds)", AverageValue, true),
+            (
+                "sum(aws_sqs_approximate_number_of_messages_visible_average)",
+                Value,
+                true,
+            ),
+            ("sum(trino_QueryManager_QueuedQueries)", Value, true),
+            ("sum(blocks) / (1 + count(up))", AverageValue, true),
+            (
+                "sum(avg_over_time(blocks[2m])) / sum(avg_over_time(kube_statefulset_status_replicas[2m]))",
+                AverageValue,
+                true,
+            ),
+            ("sum(blocks) / (count(up == 1) or vector(1))", AverageValue, true),
+            (
+                "max(blocks) / (max_over_time(count(up)[5m:]) + 0.01)",
+                AverageValue,
+                true,
+            ),
+            (
+                "avg_over_time((sum(blocks) / count(up))[2m:]) or vector(0)",
                 AverageValue,
                 true,
             ),

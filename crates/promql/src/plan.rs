@@ -185,6 +185,11 @@ impl QueryPlan {
         self.leaves.iter().any(|leaf| leaf.rate_function.is_some())
     }
 
+    /// Returns whether the query adds up its series.
+    pub fn is_sum(&self) -> bool {
+        matches!(self.load, Some((Aggregation::Total, _)))
+    }
+
     /// Overrides the lookback of the query and of all its selectors with the user's `lookBackSeconds`.
     fn looking_back(mut self, look_back: SignedDuration) -> Self {
         self.look_back = look_back;
@@ -301,7 +306,7 @@ impl PlannedQuery {
 
     /// Returns the query with common mistakes fixed, as a suggestion for the user. Returns `None` if no fix applies, or
     /// the query cannot be rewritten.
-    pub fn with_fixes(&self, fixes: &[Fix]) -> Option<String> {
+    pub fn with_fixes(&self, fixes: &[Fix<'_>]) -> Option<String> {
         self.plan().ok()?;
         on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), fixes))).ok()?
     }

@@ -145,7 +145,7 @@ pub struct Metric {
     /// Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or
     /// else Enabled.
     ///
-    /// Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
+    /// Enabled: stale or lost data does not scale the target down, and series that have ended do not scale it up.
     ///
     /// Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once.
     /// The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a

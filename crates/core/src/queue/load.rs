@@ -5,6 +5,11 @@ use crate::{Quantity, Seconds};
 /// The name of the queue's metric.
 pub const NAME: &str = "queue";
 
+/// Returns whether the metric with this name may wake the target. Of a queue's parts, only the waiting jobs may (R39).
+pub fn may_wake(metric: &str) -> bool {
+    QueuePart::from_name(metric).is_none_or(|part| part == QueuePart::Waiting)
+}
+
 /// The jobs without a slot are a batch if the present slots need more than this many seconds for them.
 const BATCH_SECONDS: f64 = 60.0;
 

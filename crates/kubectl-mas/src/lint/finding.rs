@@ -3,6 +3,7 @@
 use std::fmt;
 
 use autoscaler_core::queue::QueuePart;
+use autoscaler_promql::mistakes::MistakeKind;
 use clap::ValueEnum;
 use serde::Serialize;
 use serde_json::Value;
@@ -45,6 +46,19 @@ pub(crate) enum Rule {
     NoTimeZone,
     TargetNotFound,
     UnprobedQuery,
+    ScrapedTwice,
+    CounterResets,
+    CannotWake,
+}
+
+impl From<MistakeKind> for Rule {
+    fn from(kind: MistakeKind) -> Self {
+        match kind {
+            MistakeKind::CounterWithoutRate => Self::CounterWithoutRate,
+            MistakeKind::ValueForQueue => Self::ValueForQueue,
+            MistakeKind::UnreachableTarget => Self::UnreachableTarget,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

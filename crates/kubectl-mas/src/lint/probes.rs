@@ -1,10 +1,12 @@
 //! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
-use autoscaler_core::{Cause, explain};
+use autoscaler_core::{Cause, explain, queue};
+use autoscaler_promql::PodNames;
 use autoscaler_promql::archive::Archive;
 
 use super::finding::{Mistake, QUERY, Rule};
 use crate::autoscaler::Autoscaler;
+use crate::manifest::Manifest;
 use crate::metric::Metric;
 
 #[derive(Debug, Default)]
@@ -43,4 +45,39 @@ pub(super) async fn run(archive: &Archive, autoscaler: &Autoscaler, metric: &Met
         }
     }
     found
+}
+
+/// Runs the operator's wake check (R25). Returns a mistake for each query if none of them could wake the target.
+pub(super) async fn wake_mistakes<'a>(
+    archive: &Archive,
+    autoscaler: &'a Autoscaler,
+    manifest: &Manifest,
+) -> Vec<(&'a Metric, Mistake)> {
+    let mut mistakes = Vec::new();
+    if autoscaler.policy.bounds.sleeps_after().is_none() {
+        return mistakes;
+    }
+    let names = match manifest.target() {
+        [_, "StatefulSet", name] => Some(PodNames::for_stateful_set(name)),
+        [_, "Deployment", name] if !PodNames::may_be_shared(name) => Some(PodNames::for_deployment(name)),
+        _ => None,
+    };
+    for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
+        // The operator trusts a metrics adapter, and a query without data checks.
+        let is_of_adapter = metric.spec.external.is_some() || metric.spec.object.is_some();
+        let is_total = metric.query_use().is_some_and(|used| !used.is_per_pod);
+        if is_of_adapter || is_total && !metric.spec.is_checked() {
+            return Vec::new();
+        }
+        let may_wake = is_total && queue::may_wake(metric.name());
+        if may_wake && let Some((query, _)) = autoscaler.probe(metric) {
+            let obstacle = archive.obstacle_to_waking(&query, &autoscaler.namespace, names.as_ref());
+            let Some(cause) = obstacle.await else {
+                return Vec::new();
+            };
+            let message = format!("the operator would never scale to zero: {}", explain::cause(&cause));
+            mistakes.push((metric, Mistake::new(Rule::CannotWake, QUERY, message).guessed(true)));
+        }
+    }
+    mistakes
 }

@@ -1,7 +1,7 @@
 //! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
-use autoscaler_promql::mistakes::{QueryUse, Remedy};
+use autoscaler_promql::mistakes::Remedy;
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
@@ -25,18 +25,11 @@ pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quan
     let (place, written) = metric.written_target()?;
     let has_type = metric.query.is_none();
     let new_target = |kind, amount| Fix::Target { kind, amount, has_type };
-    let per_replica = new_target(TargetKind::AverageValue, LOAD.to_owned());
-    if target.kind() == TargetKind::Value && metric.is_a_queue() && !metric.is_mean() {
-        let message = "the metric is named like a queue: with a target of type value, a long queue multiplies the \
-                       replicas at every decision, up to maxReplicas";
-        let mistake = Mistake::new(Rule::ValueForQueue, &place, message).with_fix(per_replica);
-        return Some(mistake.only_if("it is the length of a queue"));
-    }
-    if let Some(found) = metric.query_use().and_then(QueryUse::wrong_target) {
-        let mistake = Mistake::new(Rule::UnreachableTarget, &place, found.message).with_fix(match found.remedy {
+    if let Some(found) = metric.wrong_target() {
+        let mistake = Mistake::new(found.kind.into(), &place, found.message).with_fix(match found.remedy {
             Remedy::Query { .. } => Fix::Text(found.remedy.to_string()),
             Remedy::Value => new_target(TargetKind::Value, written.to_string()),
-            Remedy::AverageValue => per_replica,
+            Remedy::AverageValue => new_target(TargetKind::AverageValue, LOAD.to_owned()),
         });
         return Some(match found.condition {
             Some(condition) if !metric.is_a_quantile() => mistake.only_if(condition),

@@ -10,7 +10,9 @@ use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, Target, WhenMissing, WhenNan};
-use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse, Remedy, advised_range, ignored_rules};
+use autoscaler_promql::mistakes::{
+    LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, advised_range, ignored_rules,
+};
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
@@ -177,9 +179,13 @@ impl CompiledSpec {
         let cap = cap.map(|cap| QueryMetric::limiting(spec, "maxReplicasFrom", &cap.query, source, None));
         let (mut likely, mut flaws) = (Vec::new(), Vec::new());
         let mut rules = BTreeSet::new();
-        for (rule, is_likely, message) in queries().filter_map(|metric| mistake(metric, &policy, lint_ignore)) {
-            if is_likely {
-                rules.insert(rule);
+        for metric in metrics.iter() {
+            let Some(found) = mistake(metric, &policy, lint_ignore) else {
+                continue;
+            };
+            let message = format!("in metric {}, {}: {}", metric.name(), found.message, found.advice());
+            if found.is_likely {
+                rules.insert(found.kind.rule());
                 likely.push(message);
             } else {
                 flaws.push(message);
@@ -274,39 +280,39 @@ impl CompiledSpec {
     }
 }
 
-/// Returns the rule of `lint` for the mistake in a query, whether it is likely, and its message with the remedy (R45).
-fn mistake(metric: &QueryMetric, policy: &Policy, lint_ignore: &str) -> Option<(&'static str, bool, String)> {
+/// Returns the mistake in a metric that `lint_ignore` does not silence, if it has one (R45).
+fn mistake(metric: &CompiledMetric, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
     /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
     const LONGEST_QUERY: usize = 500;
-    let name = &metric.name;
-    let own = policy.metrics.iter().find(|it| it.name == *name);
-    let used = QueryUse {
-        query: &metric.query,
-        target: own.and_then(|it| it.target).map(Target::kind),
-        is_per_pod: metric.checks.per_pod.is_some(),
-        picks_series: metric.query.pick().is_some(),
+    let own = policy.metrics.iter().find(|it| it.name == metric.name());
+    let target = own.and_then(|it| it.target).map(Target::kind);
+    let candidates = match metric {
+        CompiledMetric::Query(metric) => {
+            let used = QueryUse {
+                query: &metric.query,
+                target,
+                is_per_pod: metric.checks.per_pod.is_some(),
+                picks_series: metric.query.pick().is_some(),
+            };
+            let range = advised_range(None, metric.checks.interval);
+            vec![used.raw_counter(None, range), used.wrong_target()]
+        }
+        CompiledMetric::Api { api, .. } => vec![QueryMistake::value_for_queue(api.adapter_name()?, target?)],
+        CompiledMetric::Unknown { .. } => return None,
     };
-    let range = advised_range(None, metric.checks.interval);
-    let all = [
-        ("CounterWithoutRate", used.raw_counter(None, range)),
-        ("UnreachableTarget", used.wrong_target()),
-    ];
+    let is_silenced = |kind: MistakeKind| ignored_rules(lint_ignore).any(|it| it.eq_ignore_ascii_case(kind.rule()));
     // A likely mistake comes before a hint.
-    let (rule, mut found) = all
+    let mut found = candidates
         .into_iter()
-        .filter(|(rule, _)| !ignored_rules(lint_ignore).any(|word| word.eq_ignore_ascii_case(rule)))
-        .filter_map(|(rule, found)| Some((rule, found?)))
-        .min_by_key(|(_, found)| !found.is_likely)?;
+        .flatten()
+        .filter(|found| !is_silenced(found.kind))
+        .min_by_key(|found| !found.is_likely)?;
     if let Remedy::Query { query, .. } = &mut found.remedy
         && query.len() > LONGEST_QUERY
     {
         "what kubectl mas lint suggests".clone_into(query);
     }
-    Some((
-        rule,
-        found.is_likely,
-        format!("in metric {name}, {}: {}", found.message, found.advice()),
-    ))
+    Some(found)
 }
 
 impl CompiledMetric {
@@ -362,7 +368,7 @@ impl CompiledMetric {
 impl QueryMetric {
     /// Returns whether the query is meant to show work while the target has no pods (R25, R39).
     pub(crate) fn may_wake(&self) -> bool {
-        self.checks.per_pod.is_none() && QueuePart::from_name(&self.name).is_none_or(|part| part == QueuePart::Waiting)
+        self.checks.per_pod.is_none() && queue::may_wake(&self.name)
     }
 
     /// Returns whether the data checks need the target's state even if the replica count does not change. They need it

@@ -59,6 +59,14 @@ impl From<HpaSource<'_>> for ApiMetric {
 }
 
 impl ApiMetric {
+    /// Returns the name under which a metrics adapter serves the metric. CPU and memory have none.
+    pub(crate) fn adapter_name(&self) -> Option<&str> {
+        match self {
+            Self::Pods(metric) | Self::Object(_, metric) | Self::External(metric) => Some(&metric.name),
+            Self::Resource(_) => None,
+        }
+    }
+
     pub(super) fn api(&self) -> Api {
         match self {
             Self::Resource(_) => Api::Resources,

@@ -11,17 +11,21 @@ use promql_parser::util::display_duration;
 use super::counter::{counter, raw_metric};
 use super::literals::MaskedQuery;
 use super::rewrite::{parts, visit};
-use super::total::total;
+use super::total::{sum_ratios, total};
 
 /// A fix for a common mistake in a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fix {
+pub enum Fix<'a> {
     /// Extends every range that is shorter than this duration to this duration.
     Ranges(Duration),
     /// Replaces a raw counter with its rate over this range.
     Rate(Duration),
     /// Replaces a mean over pods with their total.
     Total,
+    /// Replaces the mean or the maximum of the pods' ratios with their sum.
+    SumOfRatios,
+    /// Excludes from every selector the series that have this label with this value.
+    Without(&'a str, &'a str),
     /// Adds `container!=""` to cAdvisor's selectors. cAdvisor also exports each pod's total, which doubles a sum.
     Containers,
     /// Removes `or vector(0)`.
@@ -38,7 +42,7 @@ const PROPORTIONAL_TO_RANGE: [&str; 6] = [
     "count_over_time",
 ];
 
-pub(super) fn apply(text: &str, fixes: &[Fix]) -> Option<String> {
+pub(super) fn apply(text: &str, fixes: &[Fix<'_>]) -> Option<String> {
     let query = MaskedQuery::new(text);
     let before = parse(&query.text).ok()?;
     let mut after = before.clone();
@@ -50,6 +54,12 @@ pub(super) fn apply(text: &str, fixes: &[Fix]) -> Option<String> {
                 take_rates(&mut after, &name, range);
             }
             Fix::Total => after = total(&after).unwrap_or(after),
+            Fix::SumOfRatios => sum_ratios(&mut after),
+            Fix::Without(label, value) => visit(&mut after, |part| {
+                if let Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) = part {
+                    vs.matchers.matchers.push(Matcher::new(MatchOp::NotEqual, label, value));
+                }
+            }),
             Fix::Containers => visit(&mut after, |part| select_containers(part, &query)),
             Fix::Zero => drop_zeros(&mut after),
         }

@@ -1,8 +1,8 @@
 //! Detects what a query measures and how it aggregates that, through factors, smoothing, filters and defaults (R45).
 
-use promql_parser::parser::{BinaryExpr, Expr, MatrixSelector, ParenExpr, SubqueryExpr};
+use promql_parser::parser::{AggregateExpr, BinaryExpr, Expr, LabelModifier, MatrixSelector, ParenExpr, SubqueryExpr};
 
-use crate::metric_names::{CONCURRENCY, QUEUES, RATIOS, has_word, is_duration, is_recorded_rate};
+use crate::metric_names::{CONCURRENCY, QUEUES, has_word, is_duration, is_ratio, is_recorded_rate};
 
 /// The functions whose result grows in proportion to their argument, apart from rounding.
 pub(super) const PROPORTIONAL: [&str; 9] = [
@@ -16,6 +16,9 @@ pub(super) const PROPORTIONAL: [&str; 9] = [
     "scalar",
     "vector",
 ];
+
+/// The words after `per` that make a metric a load, and not a ratio.
+const UNITS_OF_LOAD: [&str; 7] = ["s", "sec", "second", "min", "minute", "hour", "pod"];
 
 /// The way in which a query combines its series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,6 +34,9 @@ pub(crate) enum Aggregation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Measure {
     Rate,
+    /// A quotient that the query computes.
+    Quotient,
+    /// A metric that is named like a ratio, such as a utilization.
     Ratio,
     Duration,
     /// A gauge of connections, or of requests in progress.
@@ -45,8 +51,8 @@ pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
         Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
             let measure = match vs.name.as_deref().unwrap_or_default() {
                 name if is_duration(name) => Measure::Duration,
-                name if has_word(name, &RATIOS) => Measure::Ratio,
-                name if has_word(name, &["per"]) && !has_word(name, &["second", "minute", "pod"]) => Measure::Ratio,
+                name if is_ratio(name) => Measure::Ratio,
+                name if has_word(name, &["per"]) && !has_word(name, &UNITS_OF_LOAD) => Measure::Ratio,
                 name if is_recorded_rate(name) => Measure::Rate,
                 name if has_word(name, &CONCURRENCY) && !has_word(name, &QUEUES) => Measure::Concurrency,
                 _ => Measure::Other,
@@ -57,7 +63,7 @@ pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
             let inner = load(call.args.args.first()?)?;
             match call.func.name {
                 "rate" | "irate" | "increase" => Some((inner.0, Measure::Rate)),
-                name => (PROPORTIONAL.contains(&name) || name.starts_with("clamp")).then_some(inner),
+                name => keeps_meaning(name).then_some(inner),
             }
         }
         Expr::Aggregate(aggregate) => {
@@ -70,11 +76,20 @@ pub(super) fn load(expression: &Expr) -> Option<(Aggregation, Measure)> {
                 "max" | "min" | "quantile" => Aggregation::Extreme,
                 _ => return None,
             };
+            // The sum of the pods' ratios is a load, so a `max` around it is one over copies of a total.
+            if aggregation == Aggregation::Total && measure == Measure::Ratio && !is_by_pod(expression) {
+                return Some((aggregation, Measure::Other));
+            }
             Some((aggregation, measure))
         }
         Expr::Binary(binary) => combined(binary),
         Expr::Unary(_) | Expr::NumberLiteral(_) | Expr::StringLiteral(_) | Expr::Extension(_) => None,
     }
+}
+
+/// Returns whether the function's result is the same kind of quantity as its first argument.
+fn keeps_meaning(function: &str) -> bool {
+    PROPORTIONAL.contains(&function) || function.starts_with("clamp")
 }
 
 fn combined(binary: &BinaryExpr) -> Option<(Aggregation, Measure)> {
@@ -86,8 +101,10 @@ fn combined(binary: &BinaryExpr) -> Option<(Aggregation, Measure)> {
         "*" if is_join => load(lhs).filter(|(aggregation, _)| *aggregation == Aggregation::Series),
         "+" => load(lhs).filter(|left| load(rhs) == Some(*left)),
         "/" => match load(lhs)? {
-            (Aggregation::Total, measure) if counts_pods(rhs) => Some((Aggregation::Mean, measure)),
-            _ => Some((Aggregation::Series, Measure::Ratio)),
+            (aggregation, measure) if aggregation != Aggregation::Mean && counts_pods(rhs) => {
+                Some((Aggregation::Mean, measure))
+            }
+            _ => Some((Aggregation::Series, Measure::Quotient)),
         },
         _ if op.is_set_operator() || op.is_comparison_operator() && !binary.return_bool() => load(lhs),
         _ => None,
@@ -104,23 +121,33 @@ pub(super) fn is_constant(part: &Expr) -> bool {
     }
 }
 
+/// Returns whether an aggregation keeps the series of different pods apart.
+pub(super) fn is_by_pod(part: &Expr) -> bool {
+    matches!(part, Expr::Aggregate(AggregateExpr { modifier: Some(LabelModifier::Include(by)), .. })
+        if by.labels.iter().any(|label| label.contains("pod") || label == "instance"))
+}
+
+/// Returns whether an expression is a number of pods. It may be smoothed, or be guarded against a division by zero.
 pub(super) fn counts_pods(divisor: &Expr) -> bool {
     match divisor {
         // The node exporter has a series for each core or disk.
         Expr::Aggregate(aggregate) if aggregate.op.to_string() == "count" => {
             !aggregate.expr.to_string().starts_with("node_")
         }
-        Expr::Aggregate(aggregate) => counts_pods(&aggregate.expr),
-        Expr::Paren(inner) => counts_pods(&inner.expr),
-        Expr::Binary(binary) => binary.op.is_comparison_operator() && counts_pods(&binary.lhs),
-        Expr::Call(call) => {
-            ["clamp_min", "scalar"].contains(&call.func.name)
-                && call.args.args.first().is_some_and(|it| counts_pods(it))
+        Expr::Aggregate(AggregateExpr { expr, .. })
+        | Expr::Paren(ParenExpr { expr })
+        | Expr::Subquery(SubqueryExpr { expr, .. }) => counts_pods(expr),
+        Expr::Binary(BinaryExpr { op, lhs, rhs, .. }) if op.to_string() == "+" => {
+            is_constant(rhs) && counts_pods(lhs) || is_constant(lhs) && counts_pods(rhs)
         }
-        Expr::VectorSelector(selector) => selector
+        Expr::Binary(BinaryExpr { op, lhs, .. }) => {
+            (op.is_comparison_operator() || op.is_set_operator()) && counts_pods(lhs)
+        }
+        Expr::Call(call) => keeps_meaning(call.func.name) && call.args.args.first().is_some_and(|it| counts_pods(it)),
+        Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => vs
             .name
             .as_ref()
             .is_some_and(|name| name == "up" || name.contains("_replicas") || name.starts_with("kube_pod_status_")),
-        _ => false,
+        Expr::Unary(_) | Expr::NumberLiteral(_) | Expr::StringLiteral(_) | Expr::Extension(_) => false,
     }
 }

@@ -19,14 +19,14 @@ pub(in crate::replay) async fn find(
 ) -> Option<(String, QueryMistake)> {
     // A changed autoscaler may be the correction of the present one.
     let (autoscaler, loads) = (choice.base(), loads.last()?);
-    let checks_target = !is_silenced(&autoscaler.original, Rule::UnreachableTarget);
+    let is_checked = |found: &QueryMistake| !is_silenced(&autoscaler.original, found.kind.into());
     for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
         let Some(used) = metric.query_use() else { continue };
         if autoscaler.has_own_query(metric)
             && let Some(found) = raw_counter(archive, autoscaler, metric, loads)
                 .await
                 .filter(|found| found.is_likely)
-                .or_else(|| used.wrong_target().filter(|_| checks_target))
+                .or_else(|| used.wrong_target().filter(is_checked))
         {
             return Some((metric.name().to_owned(), found));
         }
