@@ -61,19 +61,28 @@ pub fn decide_with(
     history: &History,
     now: Timestamp,
 ) -> Decision {
-    decide_with_startup(policy, observation, details, None, history, now)
+    run_steps(policy, observation, details, Transitions::default(), history, now)
 }
 
-/// Runs the steps. Without `startup`, all replicas are assumed to have started.
-pub(crate) fn decide_with_startup(
+/// The replicas that are starting or leaving, which the released [`Details`] has no field for.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Transitions<'a> {
+    /// How far the replicas have started. Without it, all are assumed to have.
+    pub startup: Option<Startup>,
+    /// The name of the pod whose member is leaving.
+    pub leaver: Option<&'a str>,
+}
+
+/// Runs the steps of a decision.
+pub(crate) fn run_steps(
     policy: &Policy,
     observation: &Observation,
     details: &Details,
-    startup: Option<Startup>,
+    transitions: Transitions<'_>,
     history: &History,
     now: Timestamp,
 ) -> Decision {
-    let mut pipeline = Pipeline::new(policy, observation, details, startup, history, now);
+    let mut pipeline = Pipeline::new(policy, observation, details, transitions, history, now);
     // A target at zero replicas, or one that a schedule switches off, skips the steps.
     if observation.replicas == Replicas::ZERO {
         return if pipeline.is_scaled_to_zero() {
@@ -128,6 +137,7 @@ struct Pipeline<'a> {
     observation: &'a Observation,
     details: &'a Details,
     startup: Option<Startup>,
+    leaver: Option<&'a str>,
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
@@ -147,7 +157,7 @@ impl<'a> Pipeline<'a> {
         policy: &'a Policy,
         observation: &'a Observation,
         details: &'a Details,
-        startup: Option<Startup>,
+        Transitions { startup, leaver }: Transitions<'a>,
         history: &History,
         now: Timestamp,
     ) -> Self {
@@ -157,6 +167,7 @@ impl<'a> Pipeline<'a> {
             observation,
             details,
             startup,
+            leaver,
             now,
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),

@@ -315,7 +315,11 @@ pub fn fight(Fight { contention, delays }: Fight, by: Option<&str>) -> String {
 
 /// Describes a conflict that stops all scaling (R22), with the other writer's name if it is known.
 pub fn contended(contention: Contention, by: Option<&str>) -> String {
-    reverted(contention, by, &format!("does not scale until {}", time(contention.until)))
+    reverted(
+        contention,
+        by,
+        &format!("does not scale until {}", time(contention.until)),
+    )
 }
 
 fn reverted(Contention { reversals, .. }: Contention, by: Option<&str>, consequence: &str) -> String {

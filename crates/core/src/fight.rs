@@ -54,7 +54,10 @@ impl Decision {
         {
             (Direction::Up, until)
         } else {
-            return Some(Fight { contention, delays: None });
+            return Some(Fight {
+                contention,
+                delays: None,
+            });
         };
         self.desired = self.current;
         self.next_change = Some(until);

@@ -7,7 +7,7 @@
 use jiff::Timestamp;
 
 use crate::cap::Cap;
-use crate::decide::decide_with_startup;
+use crate::decide::{Transitions, run_steps};
 use crate::forecast::Forecast;
 use crate::queue::{self, QueuePart, QueuePolicy};
 use crate::schedule::Schedules;
@@ -36,6 +36,8 @@ pub struct Inputs<'a> {
     pub queue: Option<QueuePolicy>,
     /// How far the replicas have started, if the target reports its Ready replicas.
     pub startup: Option<Startup>,
+    /// The name of the pod whose member is leaving its cluster, if there is one (M5).
+    pub leaver: Option<&'a str>,
 }
 
 impl<'a> Inputs<'a> {
@@ -50,6 +52,7 @@ impl<'a> Inputs<'a> {
             cap_reading: None,
             queue: None,
             startup: None,
+            leaver: None,
         }
     }
 
@@ -84,7 +87,11 @@ impl<'a> Inputs<'a> {
         }
         let with_queue = self.with_queue(details);
         let observation = with_queue.as_ref().unwrap_or(self.observation);
-        decide_with_startup(self.policy, observation, details, self.startup, self.history, self.now)
+        let transitions = Transitions {
+            startup: self.startup,
+            leaver: self.leaver,
+        };
+        run_steps(self.policy, observation, details, transitions, self.history, self.now)
     }
 
     /// Returns the observation with the reading of the queue's metric added. The readings of the parts stay, because

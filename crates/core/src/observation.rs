@@ -36,7 +36,7 @@ pub struct Observation {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Details {
     /// The target's pods for each metric that needs other facts than [`Observation::pods`] has, by name. A target value
-    /// of type `Utilization` needs their resource requests, and a query ignores a leaving member's readiness (M5).
+    /// of type `Utilization` needs their resource requests.
     pub pods: BTreeMap<String, Vec<Pod>>,
     /// Whether a query could detect work while the target has no pods (R25), or `None` before the probe.
     pub would_wake: Option<bool>,

@@ -316,6 +316,26 @@ impl PodMetric<'_> {
     }
 }
 
+/// Makes a leaving member count with its own sample, or as idle if it has none (M5).
+///
+/// A drain can make the pod unready, and end its scrapes. The rules for such pods would assume a load for it, although
+/// that load has moved to the other pods, and that would abort the leave.
+pub(crate) fn treat_leaver_as_ready(leaver: &str, pods: &mut [Pod], samples: &mut PodSamples, now: Timestamp) {
+    let Some(pod) = pods.iter_mut().find(|pod| pod.name == leaver) else {
+        return;
+    };
+    // The pod has been Ready for so long that no warm-up applies.
+    pod.started = Some(Timestamp::UNIX_EPOCH);
+    pod.ready = Some(PodReady {
+        status: Some(true),
+        since: Timestamp::UNIX_EPOCH,
+    });
+    samples.entry(pod.name.clone()).or_insert(PodSample {
+        value: Quantity::ZERO,
+        since: now,
+    });
+}
+
 fn count(shares: &[Share]) -> Replicas {
     Replicas::saturating(i128::try_from(shares.len()).unwrap_or(i128::MAX))
 }

@@ -8,7 +8,7 @@ use super::Pipeline;
 use super::sleep::{propose_from_zero, propose_one};
 use crate::decision::{Asked, Floor, MetricStep, Part, Proposal};
 use crate::history::Gap;
-use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal};
+use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
     Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, MetricPolicy, MetricReading, Observation,
@@ -189,13 +189,20 @@ impl Pipeline<'_> {
             None if reading.value().is_some() => return failed(FailureClass::PodsUnknown),
             Some(_) | None => return EvaluatedMetric::only(reading),
         };
+        let mut pods = self.with_fading_as_young(metric, pods);
+        let mut samples = Cow::Borrowed(samples);
+        if let Some(leaver) = self.leaver
+            && !is_missing
+        {
+            treat_leaver_as_ready(leaver, pods.to_mut(), samples.to_mut(), self.now);
+        }
         let pod_metric = PodMetric {
             target: target.into(),
             tolerance: (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance),
             warm_up: metric.warm_up,
             current: self.current,
-            pods: &self.with_fading_as_young(metric, pods),
-            samples,
+            pods: &pods,
+            samples: &samples,
             removed: self.history.changes.last_removal(),
             now: self.now,
         };

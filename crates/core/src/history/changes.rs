@@ -225,7 +225,10 @@ impl Changes {
 
     /// Returns the time of the operator's last change, if another writer reverted it within `soon`.
     pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<Timestamp> {
-        let index = self.changes.iter().rposition(|change| change.cause == ChangeCause::Ours)?;
+        let index = self
+            .changes
+            .iter()
+            .rposition(|change| change.cause == ChangeCause::Ours)?;
         let is_reverted = (index + 1..self.changes.len()).any(|index| self.is_reversal(index, soon));
         is_reverted.then(|| self.changes[index].at)
     }

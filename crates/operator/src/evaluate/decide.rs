@@ -38,7 +38,10 @@ impl Decided {
         let policy = &seen.spec.policy;
         let history = &autoscaler.memory.history;
         let now = seen.now;
+        let leaver = autoscaler.membership.leaving();
+        let leaver = leaver.map(|member| format!("{}-{}", seen.reference.name, member.ordinal));
         let mut inputs = Inputs::new(policy, &seen.observation, history, now);
+        inputs.leaver = leaver.as_deref();
         inputs.schedules = seen.spec.schedules();
         inputs.cap_reading = seen.cap_reading.as_ref();
         inputs.queue = seen.spec.queue.as_deref().copied();

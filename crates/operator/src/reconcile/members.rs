@@ -3,7 +3,7 @@
 use std::pin::{Pin, pin};
 
 use autoscaler_api::Mode;
-use autoscaler_core::membership::{Member, Stop};
+use autoscaler_core::membership::Stop;
 use autoscaler_core::{Direction, Replicas, explain};
 use futures::future::{Either, select};
 use jiff::Timestamp;
@@ -14,7 +14,6 @@ use crate::autoscaler::Autoscaler;
 use crate::autoscaler::membership::intent::Intent;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
-use crate::evaluate::observe::Seen;
 use crate::membership;
 use crate::report::report_membership_check;
 
@@ -55,21 +54,6 @@ fn drop_skipped_limits(decided: &mut Decided, goal: Replicas) {
         if let Some(direction) = Direction::between(decision.current, goal) {
             decision.desired = direction.nearer(goal, decision.desired);
         }
-    }
-}
-
-/// Hides the `Ready` condition of the leaving member from per-pod queries, so that its own sample counts. A drain can
-/// make the pod unready. It would then count as at the target value (R10), which would abort its leave (M5).
-pub(super) fn ignore_leaver_readiness(seen: &mut Seen, leaver: &Member) {
-    let Some(mut pods) = seen.observation.pods.clone() else {
-        return;
-    };
-    let name = format!("{}-{}", seen.reference.name, leaver.ordinal);
-    if let Some(pod) = pods.iter_mut().find(|pod| pod.name == name) {
-        pod.ready = None;
-    }
-    for metric in seen.spec.queries().filter(|metric| metric.checks.per_pod.is_some()) {
-        seen.details.pods.insert(metric.name.clone(), pods.clone());
     }
 }
 

@@ -4,7 +4,7 @@ use std::pin::Pin;
 
 use tokio_util::sync::CancellationToken;
 
-use super::members::{ignore_leaver_readiness, poll_members_while};
+use super::members::poll_members_while;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
@@ -71,9 +71,6 @@ pub(super) async fn read(
 ) -> Option<Box<Seen>> {
     let read = Box::pin(read_all(context, seen, autoscaler.memory.cap));
     let mut seen = wait_for(context, autoscaler, stop, read).await?;
-    if let Some(leaver) = autoscaler.membership.leaving() {
-        ignore_leaver_readiness(&mut seen, leaver);
-    }
     explain_empty_results(&mut seen, &mut autoscaler.data_checks.had_value);
     if seen.conflict.is_some() {
         return Some(seen);

@@ -2,7 +2,7 @@
 
 use super::fixtures::*;
 use crate::decision::Basis;
-use crate::per_pod::{Pod, PodCounts, PodPhase, PodSample};
+use crate::per_pod::{Pod, PodCounts, PodPhase, PodReady, PodSample, WarmUp};
 use crate::*;
 
 /// Returns an observation of long-running pods, with one optional sample for each.
@@ -97,4 +97,37 @@ fn r16_unrecorded_scale_up_delays_scale_down_because_pods_may_also_have_been_rem
             .get()
     };
     assert_eq!((found.desired.get(), desired(59), desired(60)), (4, 4, 2));
+}
+
+#[test]
+fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
+    let recommended = |leaver, loads: [Option<&str>; 2], warm_up| {
+        let mut policy = policy();
+        policy.metrics[0].warm_up = warm_up;
+        let mut seen = observe_pods(2, fresh("85"), &loads);
+        let ready = |status, since| {
+            Some(PodReady {
+                status: Some(status),
+                since: at(since),
+            })
+        };
+        let pods = seen.pods.as_mut().unwrap();
+        pods[0].ready = ready(true, -600);
+        (pods[1].started, pods[1].ready) = (Some(at(-100)), ready(false, -10));
+        let history = settled(2);
+        let mut inputs = Inputs::new(&policy, &seen, &history, at(0));
+        inputs.leaver = leaver;
+        let decision = inputs.decide(&mut Details::default(), |_, _| None);
+        decision.merged().unwrap().1.get()
+    };
+    let cpu = WarmUp::Cpu {
+        initialization: Seconds::new(300),
+        readiness_delay: Seconds::new(30),
+    };
+    for (of_leaver, warm_up) in [(None, WarmUp::Sample), (Some("0"), cpu)] {
+        assert_eq!(recommended(None, [Some("85"), of_leaver], warm_up), 2);
+        assert_eq!(recommended(Some("pod-1"), [Some("85"), of_leaver], warm_up), 1);
+        assert_eq!(recommended(Some("pod-1"), [Some("130"), of_leaver], warm_up), 2);
+        assert_eq!(recommended(Some("pod-1"), [Some("85"), Some("45")], warm_up), 2);
+    }
 }
