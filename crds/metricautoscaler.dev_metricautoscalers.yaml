@@ -265,6 +265,9 @@ spec:
                 maximum: 2147483647
                 minimum: 1
                 type: integer
+                x-kubernetes-validations:
+                - message: "maxReplicas must be at least 1: to stop the workload, run kubectl scale --replicas=0 on it, which pauses the autoscaler"
+                  rule: self != 0
               membership:
                 description: |-
                   Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
@@ -905,7 +908,9 @@ spec:
                     maxLength: 128
                     type: string
                   lastResult:
-                    description: When and how the last operation ended, in one sentence.
+                    description: >-
+                      When and how the last operation ended. An aborted leave stays in it for as long
+                      as abortedAt is set.
                     maxLength: 1024
                     type: string
                   unrepaired:
@@ -1347,6 +1352,9 @@ spec:
                 maximum: 2147483647
                 minimum: 1
                 type: integer
+                x-kubernetes-validations:
+                - message: "maxReplicas must be at least 1: to stop the workload, run kubectl scale --replicas=0 on it, which pauses the autoscaler"
+                  rule: self != 0
               membership:
                 description: |-
                   Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
@@ -1472,7 +1480,7 @@ spec:
                       description: |-
                         Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or else Enabled.
 
-                        Enabled: stale or lost data does not scale the target down, and load that is counted twice does not scale it up.
+                        Enabled: stale or lost data does not scale the target down, and series that have ended do not scale it up.
 
                         Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once. The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a warning, still blocks scaling down.
                       type: string
@@ -2480,8 +2488,8 @@ spec:
                 description: >-
                   Whether the operator leaves the target alone if another controller owns it and
                   has set its replica count. Set Disabled if that owner sets only the initial
-                  count, as Flagger does with an autoscalerRef. The operator still backs off if the
-                  owner reverts its changes. Default Enabled.
+                  count, as Flagger does with an autoscalerRef. If the owner keeps reverting the
+                  operator's changes, the operator reports Contended, and only scales up. Default Enabled.
                 type: string
                 enum:
                 - Enabled
@@ -2822,7 +2830,9 @@ spec:
                     maxLength: 128
                     type: string
                   lastResult:
-                    description: When and how the last operation ended, in one sentence.
+                    description: >-
+                      When and how the last operation ended. An aborted leave stays in it for as long
+                      as abortedAt is set.
                     maxLength: 1024
                     type: string
                   unrepaired:

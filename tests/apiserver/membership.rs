@@ -112,6 +112,8 @@ async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
     cluster.autoscale(200.0).await;
     let message = cluster.wait_stable("False", reason::GATE_CLOSED).await;
     assert_contains(&message, &cluster.wait_text(3, 2, &Wait::Gate("netsplit".to_owned())));
+    assert_contains(&message, "the value of its query is ");
+    assert_contains(&message, "the gate requires value == 0.0");
     assert_contains(&message, "metricautoscaler.dev/abort");
     cluster.env.set_load(300.0).await;
     cluster.wait_stable("True", reason::STABLE).await;

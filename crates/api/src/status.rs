@@ -361,7 +361,7 @@ pub struct MembershipStatus {
     #[schemars(length(max = 128))]
     pub last_id: Option<String>,
 
-    /// When and how the last operation ended, in one sentence.
+    /// When and how the last operation ended. An aborted leave stays in it for as long as abortedAt is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_DOING))]
     pub last_result: Option<String>,
@@ -371,6 +371,15 @@ pub struct MembershipStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_FORGOTTEN))]
     pub unrepaired: Vec<i32>,
+}
+
+impl MembershipStatus {
+    /// Returns the part of `lastResult` that describes the abort at `abortedAt`. It begins with that time.
+    pub fn last_abort(&self) -> Option<&str> {
+        let result = self.last_result.as_deref()?;
+        let start = result.find(&format!("{}: ", self.aborted_at.as_ref()?.0))?;
+        Some(&result[start..])
+    }
 }
 
 pub(crate) fn time(_: &mut SchemaGenerator) -> Schema {

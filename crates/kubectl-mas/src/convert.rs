@@ -136,7 +136,10 @@ impl Converter<'_> {
             |it: &&Manifest| [HPA, SCALED_OBJECT].contains(&it.kind()) && self.filter.selects(&it.object);
         for autoscaler in manifests.iter().filter(is_converted) {
             let target @ [_, kind, name] = autoscaler.target();
-            if manifests.iter().any(|it| it.applied_replicas() == Some(0.0) && it.identity() == target) {
+            if manifests
+                .iter()
+                .any(|it| it.applied_replicas() == Some(0.0) && it.identity() == target)
+            {
                 self.out.warnings.push(format!(
                     "{kind} {name}: {}: before you switch over, remove the field as docs/guide/gitops.md says",
                     manifest::ZERO_REPLICAS

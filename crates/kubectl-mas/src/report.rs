@@ -3,8 +3,7 @@
 
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
-use autoscaler_api::status::{MEMBERS_SEPARATOR, without_members};
-use autoscaler_api::status::{NOT_SCALING, QUERY_LOOKS_WRONG};
+use autoscaler_api::status::{MEMBERS_SEPARATOR, NOT_SCALING, QUERY_LOOKS_WRONG};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -50,9 +49,9 @@ pub(crate) struct Report {
     /// The jobs and slots of `spec.queue`.
     #[serde(skip_serializing_if = "Option::is_none")]
     queue: Option<String>,
-    /// Whether the operator made no decision. The summary then repeats the message of `Ready`.
+    /// The time and the cause of an aborted leave in the last hour.
     #[serde(skip)]
-    is_blocked: bool,
+    recent_abort: Option<String>,
     /// The scale target, the mode and the replica bounds, for `-o wide`.
     #[serde(skip)]
     settings: [String; 4],
@@ -104,8 +103,7 @@ impl Report {
             name: object.name_any(),
             replicas: status.current_replicas,
             last_change: status.decisions.pop(),
-            is_blocked: status.desired_replicas.is_none()
-                || status.summary.as_ref().is_some_and(|it| it.starts_with(NOT_SCALING)),
+            recent_abort: recent_abort(&status, now),
             summary: status.summary,
             problems,
         }
@@ -134,29 +132,28 @@ impl Report {
     }
 
     pub(crate) fn why(&self) -> String {
-        let problems = self
-            .problems
-            .iter()
-            .map(|problem| format!("{}: {}", problem.reason, problem.message));
-        let repeats = |summary: &str, message: &str| {
-            without_members(message) == summary || self.is_blocked && summary.ends_with(message)
-        };
-        let is_new = |summary: &String| !self.problems.iter().any(|problem| repeats(summary, &problem.message));
-        let mut parts = self
-            .summary
-            .iter()
-            .flat_map(|summary| summary.splitn(2, MEMBERS_SEPARATOR));
-        let summary = parts.next().map(str::to_owned).filter(is_new);
-        let members = parts.next().map(str::to_owned);
-        let change = self.last_change.as_ref().map(|change| format!("last change: {change}"));
-        let mut lines: Vec<String> = problems.chain(summary).collect();
-        // A problem may already describe the members, and the summary describes the queue if it determines the count.
-        for detail in members.into_iter().chain(self.queue.clone()) {
-            if !lines.iter().any(|line| line.contains(&detail)) {
-                lines.push(detail);
-            }
+        let mut printed = Vec::new();
+        let mut lines = Vec::new();
+        for problem in &self.problems {
+            let message = without_repeats(&problem.message, &mut printed);
+            let message = message.as_deref().unwrap_or("see above");
+            lines.push(format!("{}: {message}", problem.reason));
         }
-        lines.iter().chain(&change).map(|line| one_line(line) + "\n").collect()
+        let summary = self.summary.as_deref().unwrap_or_default();
+        let (decision, members) = summary.split_once(MEMBERS_SEPARATOR).unwrap_or((summary, ""));
+        let cause = decision.strip_prefix(NOT_SCALING);
+        let repeats_a_problem = self.problems.iter().any(|it| cause == Some(it.message.as_str()));
+        let decision = if repeats_a_problem { "" } else { decision };
+        for text in [decision, members].into_iter().chain(self.queue.as_deref()) {
+            lines.extend(without_repeats(text, &mut printed));
+        }
+        if let Some(abort) = &self.recent_abort
+            && !lines.iter().any(|line| line.contains(abort))
+        {
+            lines.push(format!("last abort: {abort}"));
+        }
+        lines.extend(self.last_change.as_ref().map(|change| format!("last change: {change}")));
+        lines.iter().map(|line| one_line(line) + "\n").collect()
     }
 
     fn row(&self) -> [String; 9] {
@@ -181,6 +178,35 @@ impl Report {
         ]
         .map(one_line)
     }
+}
+
+/// Returns the clauses of `text` that are not in `printed`, or `None` if there are none. Adds them to `printed`.
+///
+/// The summary can put a heading before a condition's clause, as in "holding at 3: no data". If "no data" is already
+/// printed, only the heading is new.
+fn without_repeats<'a>(text: &'a str, printed: &mut Vec<&'a str>) -> Option<String> {
+    let mut new = Vec::new();
+    for clause in text.split_terminator("; ") {
+        let with_colon = format!(": {clause}");
+        if printed.iter().any(|old| *old == clause || old.ends_with(&with_colon)) {
+            continue;
+        }
+        let heading = printed
+            .iter()
+            .find_map(|old| clause.strip_suffix(*old)?.strip_suffix(": "));
+        new.push(heading.unwrap_or(clause));
+    }
+    printed.extend(text.split_terminator("; "));
+    (!new.is_empty()).then(|| new.join("; "))
+}
+
+/// Describes an aborted leave of the last hour.
+fn recent_abort(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<String> {
+    let membership = status.membership.as_ref()?;
+    if now.duration_since(membership.aborted_at.as_ref()?.0) > SignedDuration::from_hours(1) {
+        return None;
+    }
+    membership.last_abort().map(str::to_owned)
 }
 
 fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
@@ -316,6 +342,34 @@ mod tests {
             why(reason::STEP_STALLED),
             "StepStalled: down: b drains\ndown: low load\n"
         );
+    }
+
+    #[test]
+    fn why_command_prints_each_remedy_once() {
+        let now = Timestamp::UNIX_EPOCH;
+        let limited = json!({"type": "ScalingLimited", "status": "True", "reason": "ScaleDownBlockedByMetric", "message": "metric load: no data; use a longer range", "lastTransitionTime": now});
+        let summary = "holding at 3: metric load: no data; use a longer range; metric cpu: recommends 1";
+        let status = json!({"conditions": [limited], "summary": summary});
+        let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
+        assert_eq!(
+            Report::new(&object, now).why(),
+            "ScaleDownBlockedByMetric: metric load: no data; use a longer range\nholding at 3; metric cpu: recommends 1\n"
+        );
+    }
+
+    #[test]
+    fn why_command_prints_an_abort_for_an_hour() {
+        let at: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
+        let why = |result: &str, minutes| {
+            let status = json!({"membership": {"abortedAt": at, "lastResult": result}});
+            let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
+            Report::new(&object, at + SignedDuration::from_mins(minutes)).why()
+        };
+        let aborted = "2026-01-01T00:00:00Z: removing b was aborted";
+        assert_eq!(why(aborted, 60), format!("last abort: {aborted}\n"));
+        assert_eq!(why(aborted, 61), "");
+        let joined = format!("2026-01-01T00:00:06Z: c has joined; before that, {aborted}");
+        assert_eq!(why(&joined, 1), format!("last abort: {aborted}\n"));
     }
 
     #[test]

@@ -6,8 +6,10 @@
 mod read;
 mod responses;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use autoscaler_core::Quantity;
 use autoscaler_core::membership::{Fact, Gate, Leave, Operation, View, Work};
 use futures::future::BoxFuture;
 
@@ -45,6 +47,8 @@ pub struct Found {
     pub subject: MemberFacts,
     /// The state of each gate, in the profile's order.
     pub gates: Vec<Gate>,
+    /// The result of each gate's PromQL query, by the name of the gate.
+    pub gate_values: BTreeMap<String, Quantity>,
     /// Whether each drain step is done. Lists the operation's steps, or the profile's steps if there is no operation.
     pub done: Vec<Fact>,
     /// For each drain step, whether it has left an effect that undoing the step would remove.

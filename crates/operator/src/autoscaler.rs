@@ -24,7 +24,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_api::status::{NOT_SCALING, without_members};
 use autoscaler_api::{MetricAutoscalerStatus, SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Change, Continuity, Seconds, explain};
+use autoscaler_core::{Change, Continuity, Direction, Replicas, Seconds, explain};
 use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
@@ -341,9 +341,7 @@ fn unfinished(membership: &MembershipState, status: &MetricAutoscalerStatus, now
     let (from, to) = membership.unfinished_change()?;
     let operation = membership.operation()?;
     let mut why = explain::membership::operation(operation);
-    // The stored summary has the metric's value after its heading, such as "scaling down from 3 to 2: ".
-    let decision = without_members(status.summary.as_deref().unwrap_or_default());
-    if let Some((_, reason)) = decision.split_once(": ") {
+    if let Some(reason) = reason_in(status.summary.as_deref().unwrap_or_default(), from, to) {
         why = format!("{reason}; {why}");
     }
     Some(ScaleAttempt {
@@ -355,6 +353,15 @@ fn unfinished(membership: &MembershipState, status: &MetricAutoscalerStatus, now
         line: format!("{}: {from} -> {to}: {why}", explain::whole_seconds(now)),
         why,
     })
+}
+
+/// Returns the reason that a stored summary gives for a change. It follows a heading such as "scaling down from 3 to
+/// 2: ", and a warning about a query can precede that.
+fn reason_in(summary: &str, from: Replicas, to: Replicas) -> Option<&str> {
+    let heading = format!("scaling {} from {from} to ", Direction::between(from, to)?.as_str());
+    let (_, decision) = without_members(summary).split_once(&heading)?;
+    let (_, reason) = decision.split_once(": ")?;
+    Some(reason)
 }
 
 /// Returns how far a stored timestamp may be ahead of the local clock (R17).

@@ -116,7 +116,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SUSPICIOUS_QUERY,
-        "A query seems to read a counter without a rate, or not to suit the type of its target. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
+        "A query seems to read a counter without a rate, or a metric seems not to suit the type of its target. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
     ),
     (
         METRIC_NEVER_SEEN,
@@ -396,7 +396,8 @@ reasons! {
     /// A gate of the profile or a PodDisruptionBudget blocks the operation, or the operator could not check one of
     /// them.
     GATE_CLOSED = "GateClosed", IN_PROGRESS,
-        "The message names the gate. Fix what the gate checks. If the drain has not started, waiting does no harm.";
+        "The message names the gate, and the value of its query. VerneMQ's gate netsplit opens by itself, five minutes after \
+         a broker's restart. If a gate stays closed, fix what it checks. If the drain has not started, waiting does no harm.";
     /// With one member fewer, the cluster would have no quorum.
     QUORUM_AT_RISK = "QuorumAtRisk", IN_PROGRESS,
         "Raise minReplicas, so that the autoscaler does not scale down to so few members.";

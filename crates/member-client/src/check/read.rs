@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use autoscaler_core::Quantity;
 use autoscaler_core::membership::{Fact, Gate, Operation, View};
 use cel::Value;
 
@@ -58,6 +59,11 @@ pub(super) fn found(
                 time: gate.time,
                 is_open: reading.fact(&gate.ask),
             })
+            .collect(),
+        gate_values: parts
+            .gates
+            .iter()
+            .filter_map(|gate| Some((gate.name.clone(), Quantity::from_f64(reading.query_result(&gate.ask)?)?)))
             .collect(),
         done: steps.iter().copied().map(done).collect(),
         residue: steps.iter().map(|step| reading.residue(*step)).collect(),
@@ -187,11 +193,18 @@ impl Reading<'_> {
     }
 
     fn prometheus_value(&self, ask: &CompiledQuestion) -> Option<Value> {
+        let value = self.query_result(ask)?;
+        ask.expression.evaluate(&vec![("value", Value::Float(value))])
+    }
+
+    fn query_result(&self, ask: &CompiledQuestion) -> Option<f64> {
         let Source::PromQl(query) = &ask.source else {
             return None;
         };
-        let value = *self.responses.from_prometheus.get(&self.context.promql(query)?)?;
-        ask.expression.evaluate(&vec![("value", Value::Float(value))])
+        self.responses
+            .from_prometheus
+            .get(&self.context.promql(query)?)
+            .copied()
     }
 
     /// Evaluates a question's expression against one member's response.

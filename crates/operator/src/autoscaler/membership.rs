@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::MAX_DOING;
-use autoscaler_api::{MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
+use autoscaler_api::{MembershipStatus, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work, World};
 use autoscaler_core::{Replicas, Seconds};
@@ -112,6 +112,8 @@ struct Execution {
     act_error: Option<String>,
     /// The name of the last gate that was found closed.
     closed_gate: Option<Box<str>>,
+    /// The largest recommendation of a metric, as of the last decision before any abort.
+    recommendation: Option<Box<str>>,
     /// The number of consecutive scale writes that the API server has rejected.
     rejected_writes: u32,
     /// Whether the last check found the operation stalled.
@@ -453,6 +455,13 @@ impl MembershipState {
         self.execution.closed_gate = Some(name.into());
     }
 
+    /// Records a decision's largest recommendation. An abort keeps the one that it began with.
+    pub(crate) fn record_recommendation(&mut self, recommendation: String) {
+        if !self.is_aborting() {
+            self.execution.recommendation = Some(recommendation.into());
+        }
+    }
+
     /// Records whether the operation is stalled. Returns `true` only when a stall begins.
     pub(crate) fn record_stall(&mut self, is_stalled: bool) -> bool {
         let was_stalled = std::mem::replace(&mut self.execution.is_stalled, is_stalled);
@@ -511,7 +520,14 @@ impl MembershipState {
         let before = self.past.clone();
         let past = &mut self.past;
         past.record_end(operation, ended, snapshot.generation, now);
-        past.last_result = Some(clip(format!("{}: {message}", whole_seconds(now)), MAX_DOING));
+        let mut result = format!("{}: {message}", whole_seconds(now));
+        // Returning load often starts a join just after an abort, whose cause must stay readable.
+        if past.aborts == before.aborts
+            && let Some(abort) = before.status().as_ref().and_then(MembershipStatus::last_abort)
+        {
+            result = format!("{result}; before that, {abort}");
+        }
+        past.last_result = Some(clip(result, MAX_DOING));
         past.prune_forgotten(&snapshot.requests.forget);
         self.update_operation(operation.clone());
         before
@@ -580,6 +596,15 @@ impl MembershipState {
     /// Returns the HTTP error with which a member responded to the last drain, undo or forget request.
     pub(crate) fn act_error(&self) -> Option<&str> {
         self.execution.act_error.as_deref()
+    }
+
+    pub(crate) fn is_aborting(&self) -> bool {
+        let work = self.operation().map(|operation| operation.work);
+        matches!(work, Some(Work::Leave(Leave::Aborting { .. })))
+    }
+
+    pub(crate) fn recommendation(&self) -> Option<&str> {
+        self.execution.recommendation.as_deref()
     }
 
     pub(crate) fn closed_gate(&self) -> Option<&str> {

@@ -88,3 +88,17 @@ async fn r1_query_is_planned_again_after_a_transient_planning_failure() {
     let spec = autoscaler.spec.as_ref().unwrap();
     assert!(spec.queries().next().unwrap().query.plan().is_ok());
 }
+
+#[test]
+fn warning_about_a_query_does_not_become_the_reason_of_an_inherited_change() {
+    let reason = |decision: &str| {
+        let summary = format!("in metric load, the query returns an average: use sum; {decision}; members: b drains");
+        reason_in(&summary, Replicas::new(3), Replicas::new(2)).map(str::to_owned)
+    };
+    let recommends = "metric load: recommends 1";
+    assert_eq!(
+        reason(&format!("scaling down from 3 to 1: {recommends}")).unwrap(),
+        recommends
+    );
+    assert_eq!(reason(&format!("holding at 3: {recommends}")), None);
+}

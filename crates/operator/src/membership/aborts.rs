@@ -1,4 +1,5 @@
-//! Adds to the messages of an aborted leave what the stored operation lacks: the closed gate, and the member's restart.
+//! Adds to the messages of an aborted leave what the stored operation lacks: the closed gate, the metric's
+//! recommendation, and the member's restart.
 
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
@@ -28,15 +29,21 @@ pub(super) fn describe_end(
     if let Some(error) = membership.act_error() {
         text = format!("{text} ({error})");
     }
-    name_gate(&text, membership.closed_gate())
+    name_cause(&text, membership)
 }
 
-/// Puts the name of the closed gate, if it is known, into a message about an abort.
-pub(super) fn name_gate(text: &str, gate: Option<&str>) -> String {
-    match gate {
-        Some(gate) => text.replace(&explain::cause_of(AbortCause::Gate), &format!("the gate {gate} closed")),
-        None => text.to_owned(),
+/// Puts the name of the closed gate, or the metric's recommendation, into a message about an abort. A new leader knows
+/// neither.
+pub(super) fn name_cause(text: &str, membership: &MembershipState) -> String {
+    let mut text = text.to_owned();
+    if let Some(gate) = membership.closed_gate() {
+        text = text.replace(&explain::cause_of(AbortCause::Gate), &format!("the gate {gate} closed"));
     }
+    if let Some(recommendation) = membership.recommendation() {
+        let cause = explain::cause_of(AbortCause::Load);
+        text = text.replace(&cause, &format!("{cause} ({recommendation})"));
+    }
+    text
 }
 
 /// Returns whether the member's pod was replaced, or its container has exited, since the operation began.

@@ -7,13 +7,13 @@ use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
 
-use super::aborts::name_gate;
+use super::aborts::name_cause;
 use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
-use crate::autoscaler::membership::MembershipReport;
 use crate::autoscaler::membership::past::PastOperations;
+use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::autoscaler::status::Finding;
 
 /// Returns the condition `MembershipStable` during an operation, and the text for `status.operation.doing`.
@@ -223,7 +223,7 @@ fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<Strin
 }
 
 /// Returns an event if the operation has moved to another phase or drain step.
-pub(super) fn advanced(before: &Operation, after: &Operation, closed_gate: Option<&str>) -> Option<EventNote> {
+pub(super) fn advanced(before: &Operation, after: &Operation, membership: &MembershipState) -> Option<EventNote> {
     let is_same = before.work.phase() == after.work.phase() && step(before) == step(after);
     if is_same {
         return None;
@@ -235,7 +235,7 @@ pub(super) fn advanced(before: &Operation, after: &Operation, closed_gate: Optio
     Some(EventNote::operation(
         reason,
         is_warning,
-        name_gate(&explain::operation(after), closed_gate),
+        name_cause(&explain::operation(after), membership),
     ))
 }
 

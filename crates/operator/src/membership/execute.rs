@@ -150,9 +150,8 @@ pub(super) async fn advance(
             obstacle = conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed);
         }
     }
-    let gate = parts.membership.closed_gate();
-    report.stable.2 = aborts::name_gate(&report.stable.2, gate);
-    report.doing = Some(aborts::name_gate(&doing, gate));
+    report.stable.2 = aborts::name_cause(&report.stable.2, parts.membership);
+    report.doing = Some(aborts::name_cause(&doing, parts.membership));
     if let Some(why) = obstacle {
         report.add(why);
     }
@@ -168,7 +167,7 @@ pub(super) async fn advance(
     }
     report
         .events
-        .extend(conditions::advanced(&shown(&before), &shown(&after), gate));
+        .extend(conditions::advanced(&shown(&before), &shown(&after), parts.membership));
     if parts
         .membership
         .record_stall(wait.as_ref().is_some_and(waits::is_stalled))

@@ -1,10 +1,12 @@
 //! Runs one membership check: reads the target, queries the members and builds the state machine's `World`. It changes
 //! nothing in the cluster.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::{Status, reason};
+use autoscaler_core::Quantity;
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
@@ -48,6 +50,8 @@ pub(super) struct MemberCheck {
     pub undrained: Option<String>,
     /// Messages for the user about failed requests and unreadable responses.
     pub trouble: Vec<String>,
+    /// The result of each gate's PromQL query, by the name of the gate.
+    pub gate_values: BTreeMap<String, Quantity>,
     /// The message about a member that rejected the credential.
     pub rejection: Option<String>,
     /// An RBAC permission that the operator lacks, so that a part of the check could not run.
@@ -150,6 +154,7 @@ pub(super) async fn check_members(
     let query_members = context.members.look(request, &questions);
     let (found, extra) = tokio::join!(query_members, extra(&reader, parts, &live, about));
     let trouble = found.trouble.clone();
+    let gate_values = found.gate_values.clone();
     let rejection = found.rejection.clone();
     let mut extra = extra?;
     let missing_permission = extra.missing_permission.take();
@@ -204,6 +209,7 @@ pub(super) async fn check_members(
         world: seen,
         about,
         trouble,
+        gate_values,
         rejection,
         missing_permission,
         unreachable_nodes,

@@ -41,7 +41,9 @@ pub(super) async fn look_ahead(
     let is_removal = after.work == Work::Leave(Leave::Patched);
     let ahead = match next.then {
         Then::Act(effect @ Effect::Lower { .. }) if is_removal => {
-            report.events.extend(conditions::advanced(current, &after, None));
+            report
+                .events
+                .extend(conditions::advanced(current, &after, parts.membership));
             store_and_act(context, parts, Act::new(check, after, effect), &mut report).await;
             return report;
         }

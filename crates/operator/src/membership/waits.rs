@@ -52,6 +52,11 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
             parts.extend(check.trouble.clone());
             parts.join("; ")
         }
+        Wait::Gate(gate) if let Some(value) = check.gate_values.get(gate) => {
+            let mut gates = check.profile.compiled.spec().gates.iter().flatten();
+            let expression = gates.find(|it| it.name == *gate).map_or("", |it| &it.ask.expr);
+            format!("{general}: the value of its query is {value}, and the gate requires {expression}")
+        }
         // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
         Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
         Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, remaining) {

@@ -28,6 +28,11 @@ pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscal
     } else {
         None
     };
+    if autoscaler.membership.is_busy()
+        && let Some(recommendation) = recommendation_of(acted)
+    {
+        autoscaler.membership.record_recommendation(recommendation);
+    }
     autoscaler
         .membership
         .record_evaluation(&autoscaler.snapshot, intent, explanation);
@@ -131,6 +136,13 @@ fn explanation_of(acted: &Acted) -> Option<String> {
         None if explain::blocking(decision).is_some() => None,
         None => explain::reason(decision),
     }
+}
+
+/// Describes the metric that recommends the most members.
+fn recommendation_of(acted: &Acted) -> Option<String> {
+    let decided = acted.decided()?;
+    let decision = decided.free.as_deref().unwrap_or(&decided.decision);
+    Some(explain::metric_of(decision, decision.winner()?))
 }
 
 /// Converts the result of an evaluation to an `Intent`. Nothing else of the evaluation affects membership operations.

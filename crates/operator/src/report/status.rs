@@ -208,12 +208,17 @@ pub(crate) fn summary(decided: &Decided) -> String {
         Mode::DryRun => explain::dry_run(&decided.decision),
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
+    with_notes(&text, decided)
+}
+
+/// Puts the warnings about the spec before `text`, and the notes after it.
+fn with_notes(text: &str, decided: &Decided) -> String {
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
     let zero = applied_zero(decided);
     let fight = decided.fight.as_ref().map(|(_, message)| message);
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
-    let notes = other_writer.into_iter().chain(notes);
-    let parts: Vec<&str> = flaws.iter().chain([&text]).chain(notes).map(String::as_str).collect();
+    let notes = other_writer.into_iter().chain(notes).map(String::as_str);
+    let parts: Vec<&str> = flaws.iter().map(String::as_str).chain([text]).chain(notes).collect();
     parts.join("; ")
 }
 

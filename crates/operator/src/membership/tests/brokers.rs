@@ -192,6 +192,7 @@ impl Brokers {
                 },
             },
             gates: Vec::new(),
+            gate_values: std::collections::BTreeMap::new(),
             done,
             residue,
             drained,

@@ -3,12 +3,16 @@
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_SUMMARY, NOT_SCALING};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
-use autoscaler_core::Reading;
 use autoscaler_core::membership::Operation;
+use autoscaler_core::{Reading, explain};
 
 use super::conditions::LIMITED_BY_METRIC;
+use super::with_notes;
 use crate::autoscaler::membership::MembershipState;
 use crate::evaluate::decide::Decided;
+
+/// The summary that replaces a hold during a leave. The description of the leave follows it.
+const LEAVING: &str = "a member is leaving";
 
 /// Rewrites the summary and the messages of the conditions. No condition changes its status.
 pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &MembershipState, decided: &Decided) {
@@ -36,9 +40,22 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
     {
         reason::AWAITING_SAMPLES.clone_into(&mut limited.reason);
         "samples are missing while a member leaves, which does not delay the leave".clone_into(&mut limited.message);
-        // The description of the leave follows.
-        status.summary = Some("a member is leaving".to_owned());
+        status.summary = Some(clip(with_notes(LEAVING, decided), MAX_SUMMARY));
+    } else if leaves_despite_hold(membership, decided) {
+        let reason = explain::reason(decision);
+        let text = reason.map_or(LEAVING.to_owned(), |reason| format!("{LEAVING}: {reason}"));
+        status.summary = Some(clip(with_notes(&text, decided), MAX_SUMMARY));
     }
+}
+
+/// Returns whether the decision holds a replica count that a leave is about to lower. A leave that has begun ignores
+/// windows, and after its commit also the metrics (M5).
+fn leaves_despite_hold(membership: &MembershipState, Decided { decision, seen, .. }: &Decided) -> bool {
+    let remaining = membership.replicas_after_leave();
+    remaining.is_some_and(|remaining| remaining < decision.current)
+        && !membership.is_aborting()
+        && decision.change().is_none()
+        && seen.mode == Mode::Active
 }
 
 /// Returns why no operation can begin or continue, if a permission, the profile or a credential is missing or wrong.
