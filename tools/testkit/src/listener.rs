@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::BoxFuture;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
@@ -129,10 +130,16 @@ impl Drop for Listener {
     }
 }
 
-/// Sends a command and blocks until it is done. Blocking is safe, because the accept loop runs on another runtime.
+/// Sends a command and blocks until it is done.
 fn order(orders: &UnboundedSender<Order>, make: impl FnOnce(std::sync::mpsc::Sender<()>) -> Order) {
     let (done, obeyed) = std::sync::mpsc::channel();
-    if orders.send(make(done)).is_ok() {
+    if orders.send(make(done)).is_err() {
+        return;
+    }
+    // If a handler owns a listener, a worker of the accept loops drops it. That worker must hand over its other tasks.
+    if Handle::try_current().is_ok_and(|current| current.id() == runtime().id()) {
+        let _ = tokio::task::block_in_place(|| obeyed.recv());
+    } else {
         let _ = obeyed.recv();
     }
 }
@@ -168,6 +175,25 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>, mut orders: Unboun
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn listeners_close_while_every_worker_of_their_runtime_drops_one() {
+        let workers = runtime().metrics().num_workers();
+        let all_busy = Arc::new(std::sync::Barrier::new(workers));
+        let listeners: Vec<_> = (0..workers).map(|_| Listener::start(|_| Box::pin(async {}))).collect();
+        let (sender, closed) = std::sync::mpsc::channel();
+        for listener in listeners {
+            let (all_busy, sender) = (Arc::clone(&all_busy), sender.clone());
+            runtime().spawn(async move {
+                all_busy.wait();
+                drop(listener);
+                sender.send(()).unwrap();
+            });
+        }
+        for _ in 0..workers {
+            closed.recv_timeout(crate::wait::DEADLINE).unwrap();
+        }
+    }
 
     #[test]
     fn port_closes_and_opens_again_while_a_copy_of_its_socket_exists() {
