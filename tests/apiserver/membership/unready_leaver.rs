@@ -149,10 +149,9 @@ async fn m5_summary_does_not_name_a_window_that_restarts_during_a_leave() {
     cluster.wait_unready(1).await;
 
     let window = json!({"spec": {"behavior": {"scaleDown": {"stabilizationWindowSeconds": 600}}}});
+    env.crash(operator).await;
     env.edit("broker", window).await;
-    let _operator = env
-        .restart_with_status(operator, "broker", |status| status.history = None)
-        .await;
+    let _operator = env.operator().await;
     let summary = env
         .wait_summary("broker", "ScalingLimited", "True", "HistoryUncertain")
         .await;
