@@ -20,7 +20,7 @@ const AT_ONCE: SignedDuration = SignedDuration::from_secs(10);
 const FUTILE_CHANGES: usize = 8;
 
 /// The time between two scale-ups once they have slowed down.
-pub(crate) const RETRY_DELAY: SignedDuration = SignedDuration::from_mins(1);
+const RETRY_DELAY: SignedDuration = SignedDuration::from_mins(1);
 
 /// A conflict with a writer that quickly reverts the operator's changes, and its effect on one decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +73,8 @@ impl Decision {
     fn next_retry(&self, at_once: SignedDuration) -> Option<Timestamp> {
         let changes = &self.history.changes;
         let futile = changes.contention_within(at_once, self.at)?.reversals;
-        let end = changes.reverted_within(at_once)? + RETRY_DELAY;
+        let (last, _) = changes.reverted_within(at_once)?;
+        let end = last + RETRY_DELAY;
         (futile >= FUTILE_CHANGES && self.at < end).then_some(end)
     }
 }

@@ -223,14 +223,16 @@ impl Changes {
         })
     }
 
-    /// Returns the time of the operator's last change, if another writer reverted it within `soon`.
-    pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<Timestamp> {
-        let index = self
-            .changes
+    /// Returns the time of the operator's last change, if another writer reverted it within `soon`. Also returns the
+    /// time of the operator's previous change to the same count.
+    pub(crate) fn reverted_within(&self, soon: SignedDuration) -> Option<(Timestamp, Option<Timestamp>)> {
+        let is_ours = |change: &Change| change.cause == ChangeCause::Ours;
+        let index = self.changes.iter().rposition(is_ours)?;
+        let before = self.changes[..index]
             .iter()
-            .rposition(|change| change.cause == ChangeCause::Ours)?;
+            .rfind(|change| is_ours(change) && change.to == self.changes[index].to);
         let is_reverted = (index + 1..self.changes.len()).any(|index| self.is_reversal(index, soon));
-        is_reverted.then(|| self.changes[index].at)
+        is_reverted.then(|| (self.changes[index].at, before.map(|change| change.at)))
     }
 
     /// Returns whether the change at `index` is a reversal: an external change back to, or past, a count that the
