@@ -8,6 +8,7 @@ mod keda;
 mod schedules;
 mod yaml;
 
+use std::collections::BTreeSet;
 use std::collections::HashMap;
 
 use anyhow::{Context, Result, ensure};
@@ -134,12 +135,11 @@ impl Converter<'_> {
     fn warn_of_zero_replicas(&mut self, manifests: &[Manifest]) {
         let is_converted =
             |it: &&Manifest| [HPA, SCALED_OBJECT].contains(&it.kind()) && self.filter.selects(&it.object);
+        let at_zero = manifests.iter().filter(|it| it.applied_replicas() == Some(0.0));
+        let at_zero: BTreeSet<_> = at_zero.map(Manifest::identity).collect();
         for autoscaler in manifests.iter().filter(is_converted) {
             let target @ [_, kind, name] = autoscaler.target();
-            if manifests
-                .iter()
-                .any(|it| it.applied_replicas() == Some(0.0) && it.identity() == target)
-            {
+            if at_zero.contains(&target) {
                 self.out.warnings.push(format!(
                     "{kind} {name}: {}: before you switch over, remove the field as docs/guide/gitops.md says",
                     manifest::ZERO_REPLICAS

@@ -48,13 +48,16 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
             findings.push((writer, mistake.locate(writer)));
         }
     }
+    let mut first_in_any_mode = BTreeMap::new();
+    for autoscaler in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
+        first_in_any_mode.entry(autoscaler.target()).or_insert(autoscaler);
+    }
     for workload in manifests.iter().filter(|it| it.applied_replicas().is_some()) {
         let is_zero = workload.applied_replicas() == Some(0.0);
         let mut writer = first.get(&workload.identity()).copied();
         if is_zero && writer.is_none() {
             // Warn a dry run too: KEDA restarts the pods after such an apply, but an active MetricAutoscaler will not.
-            let mut autoscalers = manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it));
-            writer = autoscalers.find(|it| it.target() == workload.identity());
+            writer = first_in_any_mode.get(&workload.identity()).copied();
         }
         let Some(writer) = writer else { continue };
         let message = if is_zero {
