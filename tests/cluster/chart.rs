@@ -107,7 +107,7 @@ fn alerts_use_the_configured_runbook_url_and_namespace_label() {
         "monitoring: {enabled: true, runbooks: 'https://git.example.com/', namespaceLabel: exported_namespace}";
     let alerts = only("PrometheusRule", values).to_string();
     assert!(alerts.contains("https://git.example.com/docs/guide/operate.md#metricautoscalerlate"));
-    assert!(alerts.contains("by (exported_namespace, name)") && !alerts.contains("by (namespace, name)"));
+    assert!(alerts.contains("by (exported_namespace, name)") && !alerts.contains("(namespace, name)"));
 }
 
 #[test]

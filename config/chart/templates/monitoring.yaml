@@ -2,7 +2,7 @@
 {{- if .enabled }}
 {{- $monitor := include "metric-autoscaler.config" (list $ "monitoring/service_monitor") | fromYaml }}
 {{- $alerts := include "metric-autoscaler.config" (list $ "monitoring/prometheus_rule")
-  | replace "by (namespace, name)" (printf "by (%s, name)" .namespaceLabel)
+  | replace "(namespace, name)" (printf "(%s, name)" .namespaceLabel)
   | replace "labels.namespace }}/" (printf "labels.%s }}/" .namespaceLabel)
   | fromYaml }}
 {{- with $address := .runbooks }}
