@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use super::{autoscaler, hpa, mas, patched, replayed};
 use crate::test_env::{TestEnv, assert_contains};
 
-const WEEK: Duration = Duration::from_hours(7 * 24);
+/// An hour more than the replayed week. A rate reads low at the start of its series, where a replay would scale down.
+const HISTORY: Duration = Duration::from_hours(7 * 24 + 1);
 const MINUTE: Duration = Duration::from_mins(1);
 const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 
@@ -44,7 +45,7 @@ fn week() -> (PrometheusOptions, Vec<Value>) {
     let mut add = |series: String, value: &dyn Fn(f64) -> f64| {
         let series = series.replace('{', "{namespace='shop',").replace('\'', "\"");
         options =
-            std::mem::take(&mut options).with_history(series, WEEK, MINUTE, |age| value(age.as_secs_f64() / 60.0));
+            std::mem::take(&mut options).with_history(series, HISTORY, MINUTE, |age| value(age.as_secs_f64() / 60.0));
     };
     let mut manifests = Vec::new();
     for (name, [min, max], cores, load) in WORKLOADS {
