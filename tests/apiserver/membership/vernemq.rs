@@ -3,6 +3,7 @@
 mod crowd;
 mod cycles;
 mod devices;
+mod leaver;
 mod paho;
 mod refill;
 mod story;
