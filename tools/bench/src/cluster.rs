@@ -231,16 +231,25 @@ impl Cluster {
     }
 }
 
-/// Returns the options of Prometheus. For forecasts, each service gets an hour of history around this time on three
-/// earlier days. A forecast keeps the same amount of data, however dense the history is.
+/// Returns the options of Prometheus. For forecasts, each service gets a constant history: around this time on three
+/// earlier days, and earlier today. A forecast keeps the same amount of data, however dense the history is.
+///
+/// The forecast's margin is the median error of the last two hours (R33). Today's history adds enough errors of zero to
+/// outnumber those of the load steps.
 fn prometheus_options(run: Run, services: &[Service]) -> PrometheusOptions {
     let mut options = PrometheusOptions::default().with_scrape_interval(INTERVAL);
     for Service { namespace, name } in services.iter().filter(|_| run.workload == Workload::Forecast) {
-        for day in 1..=3 {
+        for day in 0..=3 {
             let series = format!(r#"load{{namespace="{namespace}",service="{name}",day="{day}"}}"#);
             let (ago, minutes) = (Duration::from_hours(24 * day), Duration::from_mins);
-            let period = (ago + minutes(20), ago.saturating_sub(minutes(40)));
-            options = options.with_history_until(series, period, minutes(4), |_| PER_REPLICA.into());
+            // Today's series must have ended, because the query would otherwise add it to the scraped one.
+            let until = if day == 0 {
+                minutes(20)
+            } else {
+                ago.saturating_sub(minutes(40))
+            };
+            options =
+                options.with_history_until(series, (ago + minutes(60), until), minutes(4), |_| PER_REPLICA.into());
         }
     }
     options

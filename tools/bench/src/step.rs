@@ -3,7 +3,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use jiff::Timestamp;
 use tokio::time::sleep;
 
@@ -52,10 +52,13 @@ pub(crate) async fn measure(cluster: &Cluster, pids: &[u32], limit: Duration) ->
         if cluster.run.workload == Workload::Cpu {
             pods::wait_until_ready(cluster, replicas).await?;
         }
-        // In the largest run the forecasts keep changing after a step, so its statuses would never settle.
+        // In the largest run, waiting for all statuses after each step would take too long.
         if cluster.run.size < LARGEST {
             requests.wait_until_written().await?;
         }
+    }
+    if cluster.run.workload == Workload::Forecast {
+        check_no_forecast_scaled(cluster, replicas).await?;
     }
     times.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
     let percentile = |percent: usize| times[(times.len() * percent).div_ceil(100) - 1];
@@ -71,6 +74,18 @@ pub(crate) async fn measure(cluster: &Cluster, pids: &[u32], limit: Duration) ->
         ..Step::default()
     };
     Ok((figures, replicas))
+}
+
+/// Fails if a forecast has added replicas. A step then requires no change, and its time is that of an unrelated write.
+async fn check_no_forecast_scaled(cluster: &Cluster, replicas: u32) -> Result<()> {
+    let command = ["get", "deployments", "-A", "-o=jsonpath={.items[*].spec.replicas}"];
+    for found in cluster.plane.run(&command).await?.split_whitespace() {
+        ensure!(
+            found.parse::<u32>()? <= replicas,
+            "a forecast has scaled a Deployment to {found} replicas, but the load steps require only {replicas}"
+        );
+    }
+    Ok(())
 }
 
 /// Sleeps until the clock next reaches this offset within the interval.
