@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{ContainerStatus, PodStatus};
 
 /// Describes why a pod is not Ready, such as "pod web-3: `ImagePullBackOff`: …". Returns `None` if it has no problem.
-pub(super) fn pod_problem(name: &str, status: &PodStatus) -> Option<String> {
+pub(super) fn pod_problem(name: &str, node: Option<&str>, status: &PodStatus) -> Option<String> {
     let mut statuses = status
         .init_container_statuses
         .iter()
@@ -18,6 +18,10 @@ pub(super) fn pod_problem(name: &str, status: &PodStatus) -> Option<String> {
         .find_map(stopped)
         .or_else(|| condition("PodScheduled"))
         .or_else(|| condition("Ready"))?;
+    // The kubelet always gives a reason. The node controller gives none when it has lost contact with the kubelet.
+    if let (None, None, Some(node)) = (&reason, &message, node) {
+        return Some(format!("pod {name} is not Ready, and its node {node} may be down"));
+    }
     let parts: Vec<String> = [Some(name.to_owned()), reason, message].into_iter().flatten().collect();
     Some(format!("pod {}", parts.join(": ")))
 }
@@ -68,12 +72,16 @@ mod tests {
         ]}),
         Some("pod web-0: ContainersNotReady: containers with unready status: [main]")
     )]
+    #[case::node_is_down(
+        json!({"conditions": [{"type": "Ready", "status": "False"}]}),
+        Some("pod web-0 is not Ready, and its node node-a may be down")
+    )]
     #[case::ready(json!({"conditions": [{"type": "Ready", "status": "True"}]}), None)]
     fn message_about_an_unready_pod_contains_its_name_and_the_cause(
         #[case] status: Value,
         #[case] expected: Option<&str>,
     ) {
         let status = serde_json::from_value(status).unwrap();
-        assert_eq!(pod_problem("web-0", &status).as_deref(), expected);
+        assert_eq!(pod_problem("web-0", Some("node-a"), &status).as_deref(), expected);
     }
 }

@@ -126,7 +126,7 @@ fn problem(pod: &Pod, data: &Value) -> Option<Box<str>> {
         return None;
     }
     let status = PodStatus::deserialize(&data["status"]).ok()?;
-    pod_problem(&pod.name, &status).map(Into::into)
+    pod_problem(&pod.name, data["spec"]["nodeName"].as_str(), &status).map(Into::into)
 }
 
 fn ready(data: &Value) -> Option<PodReady> {

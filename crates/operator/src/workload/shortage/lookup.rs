@@ -80,7 +80,8 @@ impl Lookup {
 fn first_pod_problem(pods: &[Pod]) -> Option<String> {
     first(pods.iter().filter(|pod| !is_finished(pod)).filter_map(|pod| {
         let name = pod.metadata.name.as_deref()?;
-        Some((name, pod_problem(name, pod.status.as_ref()?)?))
+        let node = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref());
+        Some((name, pod_problem(name, node, pod.status.as_ref()?)?))
     }))
 }
 
