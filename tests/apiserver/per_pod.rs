@@ -190,8 +190,11 @@ async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_r
             .unwrap();
     };
     apply("59s").await;
-    env.wait_summary_mentions("web", &["1 without a value", "longer range", "four scrapes"])
-        .await;
+    env.wait_summary_mentions(
+        "web",
+        &["1 without a value", "[59s] holds too few samples", "write [4m]"],
+    )
+    .await;
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
     apply("4m").await;
     env.wait_wanted("StatefulSet", "web", 3).await;

@@ -173,6 +173,7 @@ impl Comparison<'_> {
             series: &loaded.scenario.series,
             at,
             responded_for: None,
+            recovered: None,
         };
         let (query, pods) = (&metric.planned, pods());
         let client = Prometheus::new(SourceConfig::new(machine.at(loaded.zero + at))).unwrap();

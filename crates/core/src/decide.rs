@@ -71,6 +71,8 @@ pub(crate) struct Transitions<'a> {
     pub startup: Option<Startup>,
     /// The name of the pod whose member is leaving.
     pub leaver: Option<&'a str>,
+    /// Whether a Deployment has pods of an older template.
+    pub has_old_replica_set: bool,
 }
 
 /// Runs the steps of a decision.
@@ -102,7 +104,7 @@ pub(crate) fn run_steps(
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(history, &merged);
     // This also records an outage, which `remember` reads.
-    let unready_floor = pipeline.floor_for_unready_replicas(&merged);
+    let unready_floor = pipeline.floor_for_unready_replicas(&merged, estimate.floor);
     // 2. Remember it for the stabilization windows.
     let recommended = pipeline.remember(history, &merged, estimate);
     let wanted = recommended.max(estimate.floor).max(unready_floor);
@@ -138,6 +140,7 @@ struct Pipeline<'a> {
     details: &'a Details,
     startup: Option<Startup>,
     leaver: Option<&'a str>,
+    has_old_replica_set: bool,
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
@@ -157,7 +160,7 @@ impl<'a> Pipeline<'a> {
         policy: &'a Policy,
         observation: &'a Observation,
         details: &'a Details,
-        Transitions { startup, leaver }: Transitions<'a>,
+        transitions: Transitions<'a>,
         history: &History,
         now: Timestamp,
     ) -> Self {
@@ -166,8 +169,9 @@ impl<'a> Pipeline<'a> {
             policy,
             observation,
             details,
-            startup,
-            leaver,
+            startup: transitions.startup,
+            leaver: transitions.leaver,
+            has_old_replica_set: transitions.has_old_replica_set,
             now,
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),

@@ -280,12 +280,14 @@ impl Decision {
     /// Returns whether a fault in the data blocks or limits scaling down. A data check that only waits, as after a
     /// deploy, is not a fault (R2).
     pub fn has_data_fault(&self) -> bool {
-        let is_normal = |finding: &Finding, since| self.at.duration_since(since) < finding.cause.normal_for();
+        let is_fault = |finding: &Finding, since| Some(self.at.duration_since(since) >= finding.cause.normal_for()?);
+        // A metric only waits if a finding explains the wait, and nothing else is wrong with it.
         let blocks = |step: &MetricStep| {
-            let since = step.blocks_since();
-            since.is_some_and(|since| !self.findings(&step.metric).any(|it| is_normal(it, since)))
+            let Some(since) = step.blocks_since() else { return false };
+            let worst = self.findings(&step.metric).filter_map(|it| is_fault(it, since)).max();
+            worst.unwrap_or(true) || step.reading.is_warned()
         };
-        let limits = |it: &Finding| it.limit.is_some() && !is_normal(it, it.since.unwrap_or(self.at));
+        let limits = |it: &Finding| it.limit.is_some() && is_fault(it, it.since.unwrap_or(self.at)) == Some(true);
         let findings = &self.trail.findings;
         self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_stuck())
     }

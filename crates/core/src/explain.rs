@@ -361,10 +361,11 @@ pub fn span(length: SignedDuration) -> String {
 
 /// Formats a quantity, but writes 0.667 for 666.667m.
 fn decimal(value: Quantity) -> String {
-    if (Quantity::from_millis(10)..Quantity::from_units(1)).contains(&value) {
-        return ((value.as_f64() * 1_000.0).round() / 1_000.0).to_string();
+    if !(Quantity::ZERO..Quantity::from_units(1)).contains(&value) {
+        return value.to_string();
     }
-    value.to_string()
+    let scale = if value < Quantity::from_millis(10) { 1e6 } else { 1e3 };
+    ((value.as_f64() * scale).round() / scale).to_string()
 }
 
 fn put(text: &mut String, part: std::fmt::Arguments<'_>) {

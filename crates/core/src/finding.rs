@@ -119,7 +119,8 @@ pub enum Cause {
         /// The result with all selectors read at the same time.
         aligned: Quantity,
     },
-    /// Pods that were Ready have become unready, and the query's result leaves out their load (R2).
+    /// Pods that were Ready have become unready, and the query's result leaves out their load. The operator reports
+    /// [`Self::UnreadyReplicas`] instead.
     UnreadyPods {
         /// The selector.
         selector: String,
@@ -238,7 +239,7 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
-    /// Like [`Self::UnreadyReplicas`], but some have been unready for two minutes, and are not being replaced (R2).
+    /// Like [`Self::UnreadyReplicas`], but the target has made no progress within its deadline (R2).
     StuckReplicas {
         /// The current replica count, less the fewest replicas that were Ready.
         count: Replicas,
@@ -253,9 +254,19 @@ pub enum Cause {
         /// The most that the result may lack, in percent.
         percent: u32,
     },
+    /// Fewer than half of the replicas were Ready within the query's lookback, so its result says little (R2).
+    MostlyUnready {
+        /// Whether that has lasted or recurred for two minutes.
+        is_outage: bool,
+    },
+    /// A stuck or paused Deployment would remove its old and its new pods in proportion (R18).
+    UnfinishedRollout {
+        /// The replicas that are not Ready.
+        unready: Replicas,
+    },
 }
 
-/// The time after which unready or unscraped pods are a fault, and no longer part of a deploy. It is just under two
+/// The time after which unscraped or mostly unready pods are a fault, and not part of a deploy. It is just under two
 /// minutes, so that the evaluation two minutes later reports them.
 pub const FAULT_DELAY: SignedDuration = SignedDuration::from_secs(115);
 
@@ -326,29 +337,50 @@ impl Cause {
     pub(crate) const fn is_about_unready_or_new_pods(&self) -> bool {
         matches!(
             self,
-            Self::UnreadyReplicas { .. } | Self::StuckReplicas { .. } | Self::NewPods { .. }
+            Self::UnreadyReplicas { .. }
+                | Self::StuckReplicas { .. }
+                | Self::NewPods { .. }
+                | Self::MostlyUnready { .. }
+                | Self::UnfinishedRollout { .. }
         )
     }
 
+    /// Returns whether unready pods are a fault, and not part of a deploy or an eviction.
     pub(crate) const fn is_stuck(&self) -> bool {
-        matches!(self, Self::StuckReplicas { .. })
+        matches!(
+            self,
+            Self::StuckReplicas { .. } | Self::MostlyUnready { is_outage: true } | Self::UnfinishedRollout { .. }
+        )
     }
 
-    /// Returns for how long this cause is normal, as after a deploy or an eviction. Most are a fault at once.
-    pub(crate) fn normal_for(&self) -> SignedDuration {
+    /// Returns for how long this cause is normal, as after a deploy or an eviction. Returns `None` if the cause only
+    /// describes a reading, and so is neither a wait nor a fault.
+    pub(crate) fn normal_for(&self) -> Option<SignedDuration> {
         match self {
-            Self::UnreadyReplicas { .. } | Self::ChangingPods { .. } | Self::NewPods { .. } => SignedDuration::MAX,
+            Self::UnreadyReplicas { .. }
+            | Self::MostlyUnready { is_outage: false }
+            | Self::ChangingPods { .. }
+            | Self::NewPods { .. } => Some(SignedDuration::MAX),
             Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
-                range.saturating_add(LONGEST_WAIT)
+                Some(range.saturating_add(LONGEST_WAIT))
             }
-            Self::TooFewSamples { .. } | Self::ResumedPods { .. } => LONGEST_WAIT,
+            Self::TooFewSamples { .. } | Self::ResumedPods { .. } => Some(LONGEST_WAIT),
             Self::UnscrapedPods { .. }
             | Self::SilentPods { .. }
             | Self::UnreadyPods { .. }
             | Self::TargetDown { .. }
             | Self::BackendDown { .. }
-            | Self::SamplesStopped { .. } => FAULT_DELAY,
-            _ => SignedDuration::ZERO,
+            | Self::SamplesStopped { .. } => Some(FAULT_DELAY),
+            Self::StuckReplicas { .. }
+            | Self::MostlyUnready { is_outage: true }
+            | Self::UnfinishedRollout { .. }
+            | Self::ProbeFailed(_)
+            | Self::StaleSamples { .. }
+            | Self::ShortRange { .. }
+            | Self::NoScrapeTargets { .. }
+            | Self::Infinite
+            | Self::UnusableQueuePart(_, Reading::Failed(_)) => Some(SignedDuration::ZERO),
+            _ => None,
         }
     }
 
@@ -395,6 +427,8 @@ impl Cause {
             | Self::UnreadyReplicas { .. }
             | Self::StuckReplicas { .. }
             | Self::NewPods { .. }
+            | Self::MostlyUnready { .. }
+            | Self::UnfinishedRollout { .. }
             | Self::FadingRates { .. }
             | Self::ResumedPods { .. }
             | Self::Queue(_)

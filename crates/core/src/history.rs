@@ -30,7 +30,7 @@ pub(crate) use changes::CONTENTION_SPAN;
 pub use changes::{Change, ChangeCause, Changes, Contention};
 pub use codec::DecodeHistoryError;
 pub use contention::Restoration;
-pub use readiness::Readiness;
+pub use readiness::{Readiness, ReadinessLoss, ReadyReplicas};
 pub use runs::{Run, Runs};
 pub use sleep::{LastReplica, Sleep};
 
@@ -63,7 +63,7 @@ pub struct History {
     pub estimated_since: BTreeMap<String, Timestamp>,
     /// The time since which no evaluation has had complete data, if one of them had an estimate (R14). It is not stored.
     pub(crate) incomplete_since: Option<Timestamp>,
-    /// Whether the lock for unready replicas has applied without a break since they were stuck (R2). It is not stored.
+    /// Whether the lock for unready replicas has applied without a break since an outage (R2). It is not stored.
     pub had_outage: bool,
     /// Whether the next result is probably too low, and needs a probe even if it recommends no change. A decision sets
     /// this if it has corrected for late samples, and the caller if samples are late or too few. It is not stored.

@@ -38,6 +38,8 @@ pub struct Inputs<'a> {
     pub startup: Option<Startup>,
     /// The name of the pod whose member is leaving its cluster, if there is one (M5).
     pub leaver: Option<&'a str>,
+    /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
+    pub has_old_replica_set: bool,
 }
 
 impl<'a> Inputs<'a> {
@@ -53,6 +55,7 @@ impl<'a> Inputs<'a> {
             queue: None,
             startup: None,
             leaver: None,
+            has_old_replica_set: false,
         }
     }
 
@@ -90,6 +93,7 @@ impl<'a> Inputs<'a> {
         let transitions = Transitions {
             startup: self.startup,
             leaver: self.leaver,
+            has_old_replica_set: self.has_old_replica_set,
         };
         run_steps(self.policy, observation, details, transitions, self.history, self.now)
     }

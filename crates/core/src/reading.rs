@@ -336,6 +336,17 @@ impl Reading {
         }
     }
 
+    /// Returns whether the reading comes from a response with a warning (R3).
+    pub(crate) const fn is_warned(&self) -> bool {
+        matches!(
+            self,
+            Self::Partial {
+                cause: PartialCause::Warning { .. },
+                ..
+            }
+        )
+    }
+
     /// Returns the reading's quality, without its data.
     pub const fn class(&self) -> ReadingClass {
         match self {

@@ -24,7 +24,7 @@
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
 //! | `may_be_own` | if replicas turned unready, and no series names a pod of the target | whether all series name other pods (6 h) | if so, there is no lock |
-//! | `new_suppliers` | if a rate's series have begun; if pods have been unready or unscraped for two minutes; after a limited scale-down | how many pods are new | they can keep one replica; if they replace the others, there is no Warning |
+//! | `new_suppliers` | if a rate's series have begun; if pods have been unscraped for two minutes; after a limited scale-down | how many pods are new | their first requests limit a scale-down; if they replace the others, there is no Warning |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
@@ -50,8 +50,6 @@ mod never_seen;
 mod probe;
 mod probing;
 mod ranges;
-mod readiness;
-mod readiness_loss;
 mod selected;
 mod timing;
 mod understated;
@@ -69,16 +67,18 @@ use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-pub use readiness::ReadinessObservation;
-pub use readiness_loss::ReadinessLoss;
 use selected::Selected;
 pub use timing::SampleTimes;
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
 
+/// The time between two responses of a source from which failed requests in between mean that it was down. One failed
+/// evaluation at the default interval does not.
+pub const DOWN_AFTER: SignedDuration = SignedDuration::from_secs(40);
+
 /// How long a pod counts as new after its series have begun.
-pub const NEW_FOR: SignedDuration = SignedDuration::from_mins(2);
+const NEW_FOR: SignedDuration = SignedDuration::from_mins(2);
 
 /// The interface through which the data checks send the probes of one query.
 #[expect(async_fn_in_trait, reason = "callers name the implementation, so `Send` is inferred")]
@@ -101,8 +101,8 @@ pub trait Store {
     /// Returns whether new series have replaced all older ones without a gap, as in a rolling update. The range is
     /// examined in `parts` of equal length.
     async fn is_replaced(&self, scope: &Self::Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure>;
-    /// Counts the pods or scrape targets whose series have begun within [`NEW_FOR`].
-    async fn new_suppliers(&self, scope: &Self::Scope) -> Result<u64, Failure>;
+    /// Counts the pods or scrape targets whose series have begun `within` this time.
+    async fn new_suppliers(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure>;
     /// Returns whether the target's pods may supply the series. They do not if every series within [`HISTORY`] names
     /// another pod.
     async fn may_be_own(&self, scope: &Self::Scope) -> Result<bool, Failure>;
@@ -122,6 +122,8 @@ pub trait Store {
     async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure>;
     /// Returns whether the source has responded without a gap for the last `look_back`.
     fn has_responded_for(&self, look_back: SignedDuration) -> bool;
+    /// Returns whether the source was down within the last `look_back`, for long enough to have missed scrapes.
+    fn was_down_within(&self, look_back: SignedDuration) -> bool;
     /// Returns whether the source has `up` series, both now and `look_back` ago.
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure>;
 }
@@ -205,6 +207,10 @@ pub async fn after_query<S: Store>(
     if !context.is_checked {
         checked.reading = verified(checked.reading);
     }
+    // Unready pods count as fully loaded, so no change is recommended, and no probe would report the outage (R10).
+    if context.per_pod.is_some() && context.has_lock && context.readiness_loss.is_outage() {
+        checked.causes.push(Cause::MostlyUnready { is_outage: true });
+    }
     if !may_be_zero || !context.counts_as_zero(&checked.reading) {
         return checked;
     }
@@ -281,12 +287,12 @@ pub async fn before_change<S: Store>(
                 .causes
                 .extend(ranges::find_long_range(plan, &selectors, context));
         }
-        // Crash-looping pods keep a range from filling. That must not look like the normal wait after a deploy.
-        Some(_) | None if matches!(checked.causes[..], [Cause::RangeNotFull { .. }, ..]) => {
-            let unready = Box::pin(understated::unready_replicas(store, &selectors, context)).await;
-            checked.causes.extend(unready.unwrap_or_default());
-        }
         Some(_) | None => {}
+    }
+    // This applies beside a hold too, which must not make an outage look like the normal wait after a deploy.
+    match Box::pin(understated::unready_replicas(store, &selectors, context)).await {
+        Ok(cause) => checked.causes.extend(cause),
+        Err(failure) => checked.hold(Cause::ProbeFailed(failure), context),
     }
     checked
 }
@@ -321,7 +327,7 @@ async fn check_selectors<S: Store>(
     } else {
         correction::for_delay(store, plan, selectors, &mut checked, context).await
     };
-    let loss = loss::find(store, plan, selectors, context).await;
+    let loss = loss::find(store, selectors, context).await;
     match loss.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure))) {
         Some(cause) if cause.missing_pods().is_some() && context.can_estimate => checked.causes.push(cause),
         Some(cause) => checked.hold(cause, context),

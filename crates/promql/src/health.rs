@@ -1,11 +1,13 @@
 //! Tracks how long a source has been responding without a gap. A missing result counts as no load only if the source
-//! has responded for the query's whole lookback (R4).
+//! has responded for the query's whole lookback (R4). After the source was down, a range must be complete (R2).
 
 use std::sync::{Mutex, PoisonError};
 
 use autoscaler_core::FailureClass;
 use jiff::SignedDuration;
 use tokio::time::Instant;
+
+use crate::checks::DOWN_AFTER;
 
 /// The availability record of one source.
 #[derive(Debug, Default)]
@@ -17,12 +19,20 @@ struct Record {
     responding_since: Option<Instant>,
     /// The send time of the newest request that got a response.
     newest_success: Option<Instant>,
+    /// The end of the last gap of at least [`DOWN_AFTER`].
+    recovered: Option<Instant>,
 }
 
 impl Health {
     /// Records a response to a request that was sent at `sent_at`.
     pub(crate) fn responded(&self, sent_at: Instant) {
         let mut record = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let gap = record
+            .newest_success
+            .map(|newest| sent_at.saturating_duration_since(newest));
+        if record.responding_since.is_none() && gap >= Some(DOWN_AFTER.unsigned_abs()) {
+            record.recovered = Some(sent_at);
+        }
         record.responding_since.get_or_insert(sent_at);
         record.newest_success = record.newest_success.max(Some(sent_at));
     }
@@ -63,6 +73,12 @@ impl Health {
         since.is_some_and(|since| look_back.unsigned_abs() <= now.saturating_duration_since(since))
     }
 
+    /// Returns whether the source has recovered from a long gap within the last `look_back`.
+    pub(crate) fn was_down_within(&self, look_back: SignedDuration, now: Instant) -> bool {
+        let recovered = self.0.lock().unwrap_or_else(PoisonError::into_inner).recovered;
+        recovered.is_some_and(|at| now.saturating_duration_since(at) < look_back.unsigned_abs())
+    }
+
     fn gap(&self) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).responding_since = None;
     }
@@ -78,6 +94,23 @@ mod tests {
 
     fn after(start: Instant, seconds: u64) -> Instant {
         start + Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn r2_source_was_down_only_if_requests_failed_in_a_long_gap() {
+        let was_down = |has_failed: bool, responds_at: u64, asked_at: u64| {
+            let (health, start) = (Health::default(), Instant::now());
+            health.responded(start);
+            if has_failed {
+                health.failed(after(start, 15), FailureClass::Timeout);
+            }
+            health.responded(after(start, responds_at));
+            health.was_down_within(MINUTE, after(start, asked_at))
+        };
+        assert!(was_down(true, 45, 104));
+        assert!(!was_down(true, 45, 105));
+        assert!(!was_down(true, 30, 30));
+        assert!(!was_down(false, 45, 45));
     }
 
     #[test]

@@ -165,8 +165,6 @@ pub struct QueryPlan {
     pub has_constant: bool,
     /// Whether the query divides by series or subtracts them.
     pub has_inverse: bool,
-    /// Whether the query joins its series with the readiness of their pods.
-    pub joins_readiness: bool,
     /// How far back the ranges reach, if the result is the quantile or the mean of a histogram (R40).
     pub latency_range: Option<SignedDuration>,
 }
@@ -378,7 +376,6 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),
         has_constant: shape::has_constant(&expression),
         has_inverse: shape::has_inverse(&expression),
-        joins_readiness: shape::joins_readiness(&expression, query),
     })
 }
 

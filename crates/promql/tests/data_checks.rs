@@ -7,12 +7,10 @@ mod common;
 use std::time::Duration;
 
 use autoscaler_core::{Cause, Evidence, History, Reading, Replicas, Seconds, WhenMissing, WhenNan};
-use autoscaler_promql::{
-    Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, ReadinessLoss, SourceConfig,
-};
+use autoscaler_promql::{Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use common::{checked, context, deadline, outcome};
 
@@ -181,6 +179,9 @@ async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     source.both_are("Fresh UnscrapedPods 1", &crash_loop).await;
     crash_loop.can_estimate = false;
     source.both_are("Partial UnscrapedPods 1", &crash_loop).await;
+    // Once the operator has seen the pod turn unready, only the lock reports it.
+    crash_loop.readiness_loss = History::default().resume_readiness_loss(Some("3 1"), None, Timestamp::now());
+    source.both_are("Fresh UnreadyReplicas", &crash_loop).await;
 }
 
 #[tokio::test]
@@ -422,7 +423,7 @@ async fn r4_missing_counts_as_zero_with_a_warning_if_the_job_has_no_up_series() 
 }
 
 #[tokio::test]
-async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
+async fn r2_unready_pods_get_the_lock_whether_or_not_a_join_excludes_them() {
     let ready = |pod| format!(r#"kube_pod_status_ready{{pod="{pod}",condition="true"}}"#);
     let store = two_pods()
         .gauge(&ready("web-0"), (LONG_AGO, NOW), 1.0)
@@ -440,23 +441,23 @@ async fn r2_unready_pods_block_scale_down_only_if_the_query_excludes_them() {
         "sum(load and on (pod) serving)",
     ];
     for query in joined {
-        context.workload.turned_unready = None;
         assert_eq!(outcome(&source.check(query, &context).await), "Fresh", "{query}");
-        context.workload.turned_unready = Some((Replicas::new(1), Timestamp::MAX));
+    }
+    context.readiness_loss = History::default().resume_readiness_loss(Some("2 1"), None, Timestamp::now());
+    for query in joined {
         assert_eq!(
             outcome(&source.check(query, &context).await),
-            "Partial UnreadyPods",
+            "Fresh UnreadyReplicas",
             "{query}"
         );
     }
-    context.readiness_loss = ReadinessLoss::resume(Some("2 1"), None, &mut History::default(), Timestamp::now());
     source.both_are("Fresh UnreadyReplicas", &context).await;
     let foreign = ProbeContext {
         pod_names: Some(PodNames::for_stateful_set("worker")),
         ..context.clone()
     };
     source.both_are("Fresh", &foreign).await;
-    context.can_estimate = false;
+    context.has_lock = false;
     source.both_are("Fresh", &context).await;
 }
 
@@ -586,31 +587,13 @@ async fn r25_wake_check_rejects_only_queries_that_evidently_cannot_wake_the_targ
     }
 }
 
-/// Returns the context of ten replicas, of which `unready` have been for `minutes`.
-fn with_unready(name: &str, unready: u32, minutes: i64) -> ProbeContext {
-    let (stored, now) = (format!("10 {unready}"), Timestamp::now());
-    let since = now - SignedDuration::from_mins(minutes);
+/// Returns the context of ten replicas, of which `unready` are not Ready.
+fn with_unready(name: &str, unready: u32) -> ProbeContext {
+    let stored = format!("10 {unready}");
     let mut context = context(name, 10);
-    context.workload.ready = Replicas::new(2);
-    context.readiness_loss = ReadinessLoss::resume(Some(&stored), Some(since), &mut History::default(), now);
+    context.workload.ready = Replicas::new(10 - unready);
+    context.readiness_loss = History::default().resume_readiness_loss(Some(&stored), None, Timestamp::now());
     context
-}
-
-#[tokio::test]
-async fn r2_unready_replicas_are_stuck_after_two_minutes_unless_new_pods_replace_them() {
-    let source = two_pods().pod("web-2", (1, NOW)).start().await;
-    for (unready, minutes, expected) in [
-        (2, 1, "UnreadyReplicas"),
-        (2, 3, "StuckReplicas"),
-        (1, 3, "UnreadyReplicas"),
-    ] {
-        let checked = source.check("sum(load)", &with_unready("web", unready, minutes)).await;
-        assert_eq!(
-            outcome(&checked),
-            format!("Fresh {expected}"),
-            "{unready} for {minutes} minutes"
-        );
-    }
 }
 
 #[tokio::test]
@@ -628,17 +611,13 @@ async fn r2_unready_replicas_lock_unless_the_series_name_other_pods() {
         store = store.gauge(&format!("{name}{labels}"), (LONG_AGO, NOW), 1.0);
     }
     let source = store.start().await;
-    let context = with_unready("web", 8, 0);
+    let context = with_unready("web", 8);
     for (name, _, locks) in cases {
         let checked = source.check(&format!("sum({name})"), &context).await;
-        assert_eq!(
-            outcome(&checked) == "Fresh UnreadyReplicas",
-            locks,
-            "{name}: {checked:?}"
-        );
+        assert_eq!(outcome(&checked) == "Fresh MostlyUnready", locks, "{name}: {checked:?}");
     }
     for (query, expected) in [
-        (r#"sum({__name__=~"foreign|otlp"})"#, "Fresh UnreadyReplicas"),
+        (r#"sum({__name__=~"foreign|otlp"})"#, "Fresh MostlyUnready"),
         ("vector(1)", "Fresh"),
     ] {
         assert_eq!(outcome(&source.check(query, &context).await), expected, "{query}");

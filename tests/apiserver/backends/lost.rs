@@ -1,6 +1,6 @@
 //! Lost data must not cause a scale-down, and scaling must resume when the data is back (R1, R2, R3).
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use autoscaler_testkit::exporter::Exporter;
 use serde_json::{Value, json};
@@ -8,6 +8,9 @@ use serde_json::{Value, json};
 use super::pods::Share;
 use super::store::Backend;
 use super::workload::{QUEUE, QUEUE_LENGTH, RANGE, REQUEST_RATE, REQUESTS, Setup, Workload, metric, serve};
+
+const LIMITED: &str = "ScaleDownLimitedByMetric";
+const BLOCKED: &str = "ScaleDownBlockedByMetric";
 
 /// A load that needs 6 replicas, even if the rate reads 15% too low.
 const HIGH: f64 = 310.0;
@@ -50,7 +53,7 @@ pub(super) async fn own_pods_are_not_scraped(backend: Backend) {
     // The measured load needs 1 replica, and the two unscraped pods add 2.
     web.set_load(60.0);
     web.scales_to(3).await;
-    web.wait_limit("stops at 3").await;
+    web.wait_reason(LIMITED, "stops at 3").await;
     web.holds().await;
     for pod in lost {
         pod.instance.fail(false);
@@ -78,7 +81,7 @@ pub(crate) async fn saturated_pods_report_only_a_lost_backend(backend: Backend) 
         pod.instance.remove(ACTIVE);
     }
     web.wait_result(query, is_below(100.0)).await;
-    web.wait_limit("phpfpm_up").await;
+    web.wait_reason(LIMITED, "phpfpm_up").await;
     web.holds().await;
     web.set_load(LOW);
     web.scales_to(2).await;
@@ -105,7 +108,7 @@ pub(super) async fn only_the_sidecar_of_a_pod_is_scraped(backend: Backend) {
     autoscale(&web, REQUEST_RATE).await;
     web.set_load(LOW);
     web.scales_to(3).await;
-    web.wait_limit("stops at 3").await;
+    web.wait_reason(LIMITED, "stops at 3").await;
     web.holds().await;
     web.delete_pod(&pods[1].name).await;
     web.scales_to(2).await;
@@ -122,7 +125,7 @@ pub(super) async fn own_pod_is_not_scraped_with_a_value_target(backend: Backend)
     let lost = &web.pods()[0].instance;
     lost.fail(true);
     web.set_load(30.0);
-    web.wait_limit("blocks scaling down").await;
+    web.wait_reason(BLOCKED, "blocks scaling down").await;
     web.wait_result(REQUEST_RATE, is_below(30.0)).await;
     web.holds().await;
     lost.fail(false);
@@ -157,7 +160,7 @@ pub(super) async fn foreign_target_is_down(backend: Backend) {
     web.feed.add(&new);
     autoscale(&web, QUEUE_LENGTH).await;
     new.fail(true);
-    web.wait_limit(&new.address().to_string()).await;
+    web.wait_reason(BLOCKED, &new.address().to_string()).await;
     web.wait_reading("Partial").await;
     // Two holds together last longer than the lookback.
     web.holds().await;
@@ -188,8 +191,9 @@ pub(super) async fn scrapes_resume(backend: Backend) {
     web.scales_to(2).await;
 }
 
-/// Half of the pods turn unready under load, and the query leaves them out. Returns when that began.
-async fn leave_a_join(backend: Backend, target: Value) -> (Workload, Instant) {
+/// Half of the pods turn unready under load, and the query leaves them out. The lock keeps them until the load falls
+/// to that of `needed` replicas.
+async fn leave_a_join(backend: Backend, target: Value, needed: u32) {
     let export = |pod: &Exporter, share: Share| {
         serve(pod, share);
         pod.set("ready", 1.0);
@@ -208,31 +212,25 @@ async fn leave_a_join(backend: Backend, target: Value) -> (Workload, Instant) {
     web.wait_result(query, |load| load > Some(MOST)).await;
     web.autoscale(1, metric).await;
     web.wait_reading("Fresh").await;
-    let began = Instant::now();
     for pod in &web.pods()[..3] {
         web.set_pod_status(&pod.name, "Running", false).await;
     }
     for pod in &web.pods()[..3] {
         pod.instance.set("ready", 0.0);
     }
-    (web, began)
-}
-
-/// The hold ends after one lookback, and the lock for unready replicas then applies.
-pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
-    let (web, _) = leave_a_join(backend, json!({"averageValue": 50})).await;
-    web.wait_limit("turned unready").await;
+    web.wait_reason("AwaitingSamples", "3 of the target's pods were not Ready")
+        .await;
     web.holds().await;
     web.set_load(LOW);
-    web.scales_to(2).await;
+    web.scales_to(needed).await;
 }
 
-/// Without an estimate, the scale-down waits for one lookback.
+pub(super) async fn unready_pods_leave_a_join(backend: Backend) {
+    leave_a_join(backend, json!({"averageValue": 50}), 2).await;
+}
+
 pub(super) async fn unready_pods_leave_a_join_with_a_value(backend: Backend) {
-    let (web, began) = leave_a_join(backend, json!({"value": 300})).await;
-    web.scales_to(3).await;
-    let held = began.elapsed();
-    assert!(held >= Duration::from_secs(RANGE.into()), "held for only {held:?}");
+    leave_a_join(backend, json!({"value": 300}), 1).await;
 }
 
 /// The pods' database is away, so all are unready and count no requests. That begins while no operator runs, and the
@@ -248,7 +246,9 @@ pub(crate) async fn all_pods_are_unready(backend: Backend) {
     };
     let web = web.restart_operator(async |web| set_ready(web, false).await).await;
     web.wait_result(REQUEST_RATE, is_below(1.0)).await;
-    web.wait_limit("turned unready").await;
+    web.wait_reason(LIMITED, "an outage").await;
+    web.wait_summary("only 0 of 6 replicas are Ready").await;
+    web.wait_warning(LIMITED).await;
     web.holds().await;
     let web = web.restart_operator(async |_| {}).await;
     web.holds().await;
@@ -285,7 +285,7 @@ async fn eight_turn_unready(backend: Backend, label: &'static str, query: &str) 
         pod.instance.set("open_connections", 0.0);
     }
     web.wait_result(query, is_below(100.0)).await;
-    web.wait_limit("8 of the target's pods turned unready").await;
+    web.wait_reason(LIMITED, "an outage").await;
     web.holds().await;
     web.set_load(LOW);
     for pod in unready {

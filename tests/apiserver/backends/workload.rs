@@ -344,19 +344,13 @@ impl Workload {
             .await;
     }
 
-    /// Waits until a data check limits the scale-down with a message that contains `part`. Its reason depends on how
-    /// long that takes.
-    pub(super) async fn wait_limit(&self, part: &str) {
-        let reasons = [
-            "AwaitingSamples",
-            "ScaleDownLimitedByMetric",
-            "ScaleDownBlockedByMetric",
-        ];
-        let fits = |status: &MetricAutoscalerStatus| {
-            let mut conditions = status.conditions.iter();
-            conditions.any(|it| reasons.contains(&it.reason.as_str()) && it.message.contains(part))
-        };
-        self.wait_status(&format!("a limit with {part:?}"), fits).await;
+    /// Waits until the autoscaler has a Warning event with this reason.
+    pub(super) async fn wait_warning(&self, reason: &str) {
+        eventually_slowly(reason, DEADLINE, || async {
+            let events = self.env.events("web", reason).await;
+            events.iter().any(|event| event.type_.as_deref() == Some("Warning"))
+        })
+        .await;
     }
 
     /// Waits until the summary contains `part`.

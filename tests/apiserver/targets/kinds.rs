@@ -364,7 +364,7 @@ async fn r2_outage_does_not_shrink_a_custom_resource_that_then_omits_its_ready_r
     })
     .await;
     env.set_load(0.0).await;
-    env.wait_summary_mentions("one", &["10 replicas stay", "turned unready"])
+    env.wait_summary_mentions("one", &["10 replicas stay", "fewer than half"])
         .await;
     env.crash(operator).await;
     let operator = env.operator().await;

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 
 use autoscaler_core::cap::Cap;
 use autoscaler_core::forecast::Forecaster;
-use autoscaler_core::history::{Readiness, Runs, Stored};
+use autoscaler_core::history::{Readiness, ReadinessLoss, ReadyReplicas, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{
     Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
     Observation, Reading, Replicas, Standing, Startup, explain,
 };
-use autoscaler_promql::{Checked, ProbeContext, ReadinessLoss, ReadinessObservation, Workload};
+use autoscaler_promql::checks::DOWN_AFTER;
+use autoscaler_promql::{Checked, ProbeContext, Workload};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::probe::Probes;
@@ -27,7 +28,6 @@ pub(crate) struct Operator {
     form: Form,
     history: History,
     readiness_loss: ReadinessLoss,
-    stores_readiness: bool,
     /// The time since which the target has had fewer Ready replicas than desired.
     not_ready_since: Option<Timestamp>,
     cap: Option<Cap>,
@@ -41,6 +41,9 @@ pub(crate) struct Operator {
     clock: SignedDuration,
     /// The time since which the source has responded without a gap (R4).
     answering_since: Option<SignedDuration>,
+    last_answer: Option<SignedDuration>,
+    /// The time at which the source last responded again after it was down (R2).
+    recovered: Option<SignedDuration>,
 }
 
 /// The result of one evaluation.
@@ -86,9 +89,8 @@ impl Operator {
         let not_ready_since = status.and_then(|status| status.not_ready_since);
         Self {
             form,
-            readiness_loss: ReadinessLoss::resume(stored_loss, not_ready_since, &mut history, at),
+            readiness_loss: history.resume_readiness_loss(stored_loss, not_ready_since, at),
             history,
-            stores_readiness: readiness.is_some(),
             not_ready_since,
             cap: status.and_then(|status| status.cap),
             forecasters,
@@ -97,6 +99,8 @@ impl Operator {
             warns: false,
             clock,
             answering_since: None,
+            last_answer: None,
+            recovered: None,
         }
     }
 
@@ -125,7 +129,8 @@ impl Operator {
         let mut decision = self.decide(world, now);
         let fight = decision.limit_in_fight(&world.object.spec.policy());
         self.history = decision.history.clone();
-        self.warns = decision.has_data_fault();
+        self.warns =
+            decision.has_data_fault() && !matches!(decision.merged(), Some((_, wanted)) if wanted > decision.current);
         if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
             let change = Change {
                 from,
@@ -170,21 +175,24 @@ impl Operator {
     }
 
     fn note_readiness(&mut self, world: &World, now: SignedDuration) {
-        let (spec, template) = (&world.object.spec, world.target.template.to_string());
-        let observed = ReadinessObservation {
-            ready: world.target.ready(now),
-            replicas: world.target.replicas,
-            template: Some(&template),
-            rollout: world.target.rollout(),
-            now: self.clock(now),
-        };
-        let contexts: Vec<_> = spec.metrics.iter().map(|it| it.context(Workload::default())).collect();
-        let look_backs = spec.metrics.iter().map(Metric::look_back);
-        let queries: Vec<_> = contexts.iter().zip(look_backs).collect();
+        let (spec, target, at) = (&world.object.spec, &world.target, self.clock(now));
+        let template = target.template.to_string();
+        let version = format!(
+            "{:?}",
+            (target.ready(now), target.replicas, target.rollout(), target.replaced)
+        );
+        let mut observed = ReadyReplicas::default();
+        observed.ready = target.ready(now);
+        observed.replicas = target.replicas;
+        observed.template = Some(&template);
+        observed.version = &version;
+        observed.progress_deadline = Startup::PROGRESS_DEADLINE;
+        let locking = spec.metrics.iter().filter(|it| it.is_checked);
+        let look_back = locking.map(Metric::look_back).max();
         let readiness = &mut self.history.readiness;
-        self.stores_readiness = observed.record(readiness, &mut self.readiness_loss, &spec.policy(), &queries);
+        observed.record(readiness, &mut self.readiness_loss, &spec.policy(), look_back, at);
         if observed.ready.is_some_and(|ready| ready < observed.replicas) {
-            self.not_ready_since.get_or_insert(observed.now);
+            self.not_ready_since.get_or_insert(at);
         } else {
             self.not_ready_since = None;
         }
@@ -260,6 +268,7 @@ impl Operator {
         let mut inputs = Inputs::new(&policy, &observation, &self.history, at);
         inputs.schedules = Some(&schedules);
         inputs.cap_reading = cap;
+        inputs.has_old_replica_set = world.target.has_old_replica_set;
         let started = self.readiness_loss.started();
         inputs.startup = started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment));
         let decision = inputs.decide(&mut details, |metric, reading| {
@@ -276,6 +285,7 @@ impl Operator {
             series: &world.series,
             at: now,
             responded_for: self.answering_since.map(|since| now - since),
+            recovered: self.recovered,
         }
     }
 
@@ -293,6 +303,10 @@ impl Operator {
             self.answering_since = has_responded.then(|| self.answering_since.unwrap_or(now));
             return Reading::Failed(Failure::of(class)).into();
         }
+        let gap = self.last_answer.replace(now).map(|last| now - last);
+        if self.answering_since.is_none() && gap >= Some(DOWN_AFTER) {
+            self.recovered = Some(now);
+        }
         self.answering_since.get_or_insert(now);
         let workload = self.workload(metric, world, now);
         let names = pods.iter().map(|pod| pod.name.clone()).collect();
@@ -303,7 +317,7 @@ impl Operator {
     fn write_status(&mut self, world: &mut World) {
         let status = Some(Status {
             history: self.history.encode(),
-            readiness: self.stores_readiness.then(|| self.history.readiness.encode()),
+            readiness: (self.history.readiness != Readiness::default()).then(|| self.history.readiness.encode()),
             not_ready_since: self.not_ready_since,
             readiness_loss: self.readiness_loss.encode(),
             estimated_since: self.history.estimated_since.clone(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use autoscaler_core::Replicas;
-use autoscaler_core::per_pod::{Pod, PodPhase};
+use autoscaler_core::per_pod::{Pod, PodPhase, PodReady};
 use jiff::SignedDuration;
 
 use crate::probe::STATEFUL_SET;
@@ -22,6 +22,8 @@ struct Seen {
     state: PodState,
     /// The pod's start time, which may be in the future.
     started: SignedDuration,
+    /// The `Ready` condition. Without one, the pod is Ready from its start.
+    ready: Option<PodReady>,
 }
 
 impl Pods {
@@ -32,6 +34,23 @@ impl Pods {
         pods
     }
 
+    /// Creates pods from their ordinals, start times, and the times since which they have been Ready.
+    #[cfg(test)]
+    pub(crate) fn with_readiness(
+        pods: impl Iterator<Item = (u32, Option<SignedDuration>, Option<SignedDuration>)>,
+    ) -> Self {
+        let mut all = Self::default();
+        for (ordinal, started, ready_since) in pods {
+            let ready = Some(PodReady {
+                status: Some(ready_since.is_some()),
+                since: time::timestamp(ready_since.unwrap_or_default()),
+            });
+            let (state, started) = (PodState::Running, started.unwrap_or(SignedDuration::MAX));
+            all.0.insert(ordinal, Seen { state, started, ready });
+        }
+        all
+    }
+
     /// Adds or removes the pods with the highest ordinals. New pods start at `starts`.
     pub(crate) fn resize(&mut self, from: Replicas, to: Replicas, starts: SignedDuration) {
         for removed in to.get()..from.get() {
@@ -40,7 +59,11 @@ impl Pods {
         let started = if starts.is_zero() { -LONG } else { starts };
         for added in from.get()..to.get() {
             let state = PodState::Running;
-            self.0.entry(added).or_insert(Seen { state, started });
+            self.0.entry(added).or_insert(Seen {
+                state,
+                started,
+                ready: None,
+            });
         }
     }
 
@@ -61,7 +84,14 @@ impl Pods {
                     before.map_or(now, |pod| pod.started)
                 }
             };
-            self.0.insert(*ordinal, Seen { state, started });
+            self.0.insert(
+                *ordinal,
+                Seen {
+                    state,
+                    started,
+                    ready: None,
+                },
+            );
         }
     }
 
@@ -85,7 +115,7 @@ impl Seen {
             phase,
             terminating: self.state == PodState::Terminating,
             started: (phase == PodPhase::Running).then(|| time::timestamp(self.started)),
-            ready: None,
+            ready: self.ready,
             request: None,
         }
     }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use autoscaler_promql::checks::{self, HISTORY, NEW_FOR, Store};
+use autoscaler_promql::checks::{self, HISTORY, Store};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
@@ -34,6 +34,8 @@ pub struct Probes<'a> {
     pub at: SignedDuration,
     /// The time for which the source has responded without a gap.
     pub responded_for: Option<SignedDuration>,
+    /// The time at which the source last responded again after it was down.
+    pub recovered: Option<SignedDuration>,
 }
 
 impl<'a> Probes<'a> {
@@ -129,7 +131,6 @@ impl<'a> Probes<'a> {
             suppliers: suppliers(at),
             suppliers_before: suppliers(at - self.metric.look_back()),
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
-            pods_left_out: 0,
             // Only a status message uses this field.
             lacks_up: false,
             down: &(&had & &self.down(at)) | &without_backend,
@@ -246,15 +247,15 @@ impl<'a> Store for Probes<'a> {
         Ok(is_covered && !scope.iter().any(is_older))
     }
 
-    async fn new_suppliers(&self, scope: &Self::Scope) -> Result<u64, Failure> {
-        if !scope.iter().any(|it| it.instant(self.at - NEW_FOR).is_some()) {
+    async fn new_suppliers(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure> {
+        if !scope.iter().any(|it| it.instant(self.at - within).is_some()) {
             return Ok(0);
         }
         let current = scope.iter().filter(|it| it.instant(self.at).is_some());
         let current: BTreeSet<_> = current.map(|it| supplier(&it.labels)).collect();
         let earlier = scope
             .iter()
-            .filter(|it| it.has_sample(self.at - NEW_FOR, LOOKBACK_DELTA * 2));
+            .filter(|it| it.has_sample(self.at - within, LOOKBACK_DELTA * 2));
         Ok(count(&current - &earlier.map(|it| supplier(&it.labels)).collect()))
     }
 
@@ -333,6 +334,10 @@ impl<'a> Store for Probes<'a> {
 
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {
         self.responded_for >= Some(look_back)
+    }
+
+    fn was_down_within(&self, look_back: SignedDuration) -> bool {
+        self.recovered.is_some_and(|at| self.at - at < look_back)
     }
 
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {

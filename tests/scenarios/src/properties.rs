@@ -3,7 +3,8 @@
 //! - Liveness: on healthy data the target follows its load as it does with `dataChecks: Disabled`.
 //! - Safety: lost data alone causes no scale-down.
 //!
-//! The worlds leave out what R2 cannot tell from less load:
+//! `routine.rs` adds deploys, evictions and outages of the pods. The worlds here leave out what R2 cannot tell from
+//! less load:
 //!
 //! - an exporter that stops pushing, leaves `up`, or has lost its backend without saying so;
 //! - a loss while or after the store loses its past, and with it the evidence of which series existed. That
@@ -16,9 +17,11 @@
 //! - a pod that carries more than its share, so the load is shared evenly;
 //! - some pods that are unready while others are not scraped, so only one loss applies at a time.
 
+mod day;
 mod monitored;
 mod outages;
 mod routine;
+mod workload;
 
 use jiff::SignedDuration;
 use proptest::prelude::*;
@@ -58,13 +61,12 @@ fn tidy() -> impl Strategy<Value = Setup> {
     let percent_late = select(vec![0, 0, 15, 40, 90]);
     (select(suppliers), select(timings), percent_late, any::<bool>()).prop_map(
         |(supplier, (scrape, range), percent_late, is_pushed)| Setup {
-            supplier,
             scrape: seconds(scrape),
             range: range.map(seconds),
             // At the longest delay the query still has a result, and the newest sample is not stale.
             delay: seconds((range.unwrap_or(300) - 2 * scrape) * percent_late / 100),
             is_pushed,
-            ..Setup::default()
+            ..Setup::supplied_by(supplier)
         },
     )
 }
@@ -143,10 +145,10 @@ fn lossy() -> impl Strategy<Value = (Setup, Vec<(Loss, i32, i32)>)> {
                 (Supplier::Exporters(_), false) => losses.push(Loss::Down(count)),
                 // An exporter that stops pushing looks like one that has ended, which is a known limit.
                 (Supplier::Exporters(_), true) => {}
-                (Supplier::Pods | Supplier::PerPod, true) => {
+                (Supplier::Pods | Supplier::Mean | Supplier::PerPod, true) => {
                     losses.extend([Loss::Unscraped(count), Loss::Unready(count)]);
                 }
-                (Supplier::Pods | Supplier::PerPod, false) => {
+                (Supplier::Pods | Supplier::Mean | Supplier::PerPod, false) => {
                     losses.extend([
                         Loss::Down(count),
                         Loss::CrashLoop(count),
@@ -217,7 +219,7 @@ proptest! {
                 }
                 Loss::StoreLosesItsPast => end += setup.delay,
                 Loss::Unready(_) => length = length.max(INTERVAL),
-                Loss::QueryFails | Loss::QueryWarns | Loss::Down(_) | Loss::CrashLoop(_) | Loss::Unscraped(_) => {}
+                _ => {}
             }
             if end + length > minutes(6 + 300) {
                 break;

@@ -287,6 +287,7 @@ impl Metric {
             when_nan: policy.when_nan,
             per_pod: self.per_pod.then(PodLabels::default),
             can_estimate: policy.target.map(Target::kind) == Some(TargetKind::AverageValue),
+            has_lock: self.is_checked && policy.target.is_some(),
             namespace: NAMESPACE.to_owned(),
             pod_names: Some(PodNames::for_stateful_set(STATEFUL_SET)),
             workload,

@@ -63,6 +63,10 @@ pub(crate) struct Target {
     /// The revision of the pod template.
     pub(crate) template: u32,
     pub(crate) pods: Pods,
+    /// Whether a Deployment has pods of an older template.
+    pub(crate) has_old_replica_set: bool,
+    /// A number that grows with each pod that is replaced.
+    pub(crate) replaced: u32,
 }
 
 impl World {
@@ -126,6 +130,8 @@ impl Target {
             batches: vec![(replicas, now)],
             rollout: None,
             template: 1,
+            has_old_replica_set: false,
+            replaced: 0,
             pods: Pods::new(replicas, now),
         }
     }

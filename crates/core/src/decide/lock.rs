@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use super::Pipeline;
 use crate::decision::LimitCause;
 use crate::history::Gap;
-use crate::{Direction, Limit, Replicas};
+use crate::{Direction, Limit, Replicas, Rollout};
 
 impl Pipeline<'_> {
     pub(super) fn lock(&mut self, wanted: Replicas) -> Replicas {
@@ -44,6 +44,10 @@ impl Pipeline<'_> {
             .filter(|rollout| rollout.is_in_progress(self.now));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
         rollout.map(LimitCause::Rollout).or(skew)
+    }
+
+    pub(super) fn is_rolling_out(&self) -> bool {
+        matches!(self.target_lock(), Some(LimitCause::Rollout(Rollout::Updating { .. })))
     }
 
     pub(super) fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {

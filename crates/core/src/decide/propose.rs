@@ -98,10 +98,19 @@ impl Pipeline<'_> {
     }
 
     /// Returns the replicas that are Ready or have been. If none is known to, the metric says nothing about a part of
-    /// them, so all count.
-    fn started_replicas(&self) -> Replicas {
+    /// them, so all count. All also count until the progress deadline of a scale-up, because a starting pod may report
+    /// 0 and lower a mean.
+    pub(super) fn started_replicas(&self) -> Replicas {
         match self.startup {
-            Some(startup) if startup.started > Replicas::ZERO => startup.started.min(self.current),
+            Some(startup)
+                if startup.started > Replicas::ZERO
+                    && !self
+                        .history
+                        .changes
+                        .have_replicas_come(startup.progress_deadline, self.now) =>
+            {
+                startup.started.min(self.current)
+            }
             Some(_) | None => self.current,
         }
     }

@@ -8,8 +8,9 @@ use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
+use crate::policy::Source;
 use crate::ratio::Ratio;
-use crate::{Cause, Change, ChangeCause, History, Replicas, Standing};
+use crate::{Cause, Change, ChangeCause, History, Replicas, Standing, TargetKind};
 
 /// What an evaluation adds to the scale-down window.
 enum Entry {
@@ -115,13 +116,13 @@ impl Pipeline<'_> {
             // Clients may need longer than the lock to return, so a whole window follows it.
             return Entry::New(replicas.max(self.current));
         }
-        if replicas <= self.current && self.has_young_pods() {
-            return match self.without_young_pods() {
+        if replicas <= self.current && self.trail.metrics.iter().any(has_assumed_load) {
+            return match self.without_assumed_load() {
                 Some(measured) => Entry::New(measured.max(at_least).min(replicas)),
                 None => Entry::Previous { at_least: None },
             };
         }
-        if estimate.is_brief && replicas <= self.current {
+        if (estimate.is_brief || self.has_surge_in_a_mean()) && replicas <= self.current {
             let at_least = Some(replicas);
             return Entry::Previous { at_least };
         }
@@ -204,32 +205,26 @@ impl Pipeline<'_> {
         recommended.min(forecasts.fold(highest, Ord::max))
     }
 
-    /// Returns whether a query with `perPod` counts young pods as fully loaded, while some pods are being replaced.
-    fn has_young_pods(&self) -> bool {
-        let is_replacing = self
-            .details
-            .findings
-            .iter()
-            .any(|it| matches!(it.cause, Cause::UnreadyReplicas { .. }));
-        is_replacing
-            && self
-                .trail
-                .metrics
-                .iter()
-                .any(|step| step.pods.is_some_and(|pods| pods.young > 0))
+    /// Returns whether a `value` target may read low, because the starting pods of a rollout report 0 (R8).
+    fn has_surge_in_a_mean(&self) -> bool {
+        let mut targets = self.policy.metrics.iter().filter_map(|metric| metric.target);
+        self.is_rolling_out() && targets.any(|target| target.kind() == TargetKind::Value)
     }
 
-    /// Returns the recommendation if young pods had the average load of the others, or `None` if all are young.
-    /// Otherwise each deploy would restart the window (R10).
-    fn without_young_pods(&self) -> Option<Replicas> {
+    /// Returns the recommendation if each Ready pod had the average load of the measured ones, or `None` if most are not
+    /// measured. Otherwise each deploy would restart the window (R10).
+    fn without_assumed_load(&self) -> Option<Replicas> {
+        let serving = self.observation.ready.unwrap_or(self.current);
         let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
         let mut highest = forecasts.max().unwrap_or_default();
         for step in &self.trail.metrics {
             let Some(proposal) = step.proposal else { continue };
             let replicas = match (step.pods, step.target) {
-                (Some(pods), _) if pods.measured == 0 => return None,
-                (Some(pods), Some(target)) if pods.young > 0 => {
-                    Ratio::new(proposal.compared, target.amount()).times_ceil(self.current)
+                (Some(pods), Some(target)) if has_assumed_load(step) => {
+                    if pods.measured < pods.young + pods.missing {
+                        return None;
+                    }
+                    Ratio::new(proposal.compared, target.amount()).times_ceil(serving)
                 }
                 _ => proposal.replicas,
             };
@@ -297,4 +292,10 @@ impl Pipeline<'_> {
     pub(super) fn is_brief(&self, since: Timestamp) -> bool {
         self.now.duration_since(since) < WINDOW_DELAY || since > self.brief_gap_cutoff()
     }
+}
+
+/// Returns whether a query with `perPod` counts some pods as fully loaded, because they are young or have no value.
+fn has_assumed_load(step: &MetricStep) -> bool {
+    let is_query = step.target.is_some_and(|target| target.source() == Source::Query);
+    is_query && step.pods.is_some_and(|pods| pods.young + pods.missing > 0)
 }

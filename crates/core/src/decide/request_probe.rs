@@ -30,8 +30,13 @@ impl Pipeline<'_> {
     /// Holds the replica count, and asks the caller to decide again after a probe.
     pub(super) fn request_probe(mut self, stored: &History) -> Decision {
         self.needs_probe = true;
-        // Keep the start times of the estimates, because only a probe can show that the missing pods have data again.
+        // Keep the start times of the estimates and holds, because only a probe can show that the data is back.
         self.history.estimated_since.clone_from(&stored.estimated_since);
+        for metric in self.observation.readings.iter().filter(|it| it.reading.is_unprobed()) {
+            if let Some(since) = stored.not_fresh_since.get(&metric.name) {
+                self.history.not_fresh_since.insert(metric.name.clone(), *since);
+            }
+        }
         let held = self.base;
         self.finish(held)
     }

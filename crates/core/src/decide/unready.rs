@@ -1,24 +1,25 @@
-//! The lock for unready replicas (R2): if replicas turned unready within a query's lookback, the target scales down
-//! only if the fewest that were Ready would be too many as well. Those pods had spare capacity, so they turned no
-//! request away.
+//! The lock for unready replicas (R2). While fewer than half of the replicas were Ready within a query's lookback, the
+//! target does not scale down. After a smaller loss, it does only if the fewest that were Ready would be too many as
+//! well: those pods had spare capacity, so they turned no request away.
 //!
-//! After a deploy, the rates of the new pods also read a little low, which can keep one replica. Neither limit enters
-//! the stabilization window, except in an outage.
+//! New pods and an unfinished rollout (R18) also limit a scale-down. Only an outage enters the stabilization window.
+
+use std::cmp::Reverse;
 
 use super::Pipeline;
 use super::read::Merged;
-use crate::decision::Rescale;
+use crate::decision::{Asked, MetricStep, Rescale};
 use crate::ratio::Ratio;
-use crate::{Cause, Finding, Replicas};
+use crate::{Cause, Finding, Quantity, Replicas, TargetKind};
 
 impl Pipeline<'_> {
     /// Returns the fewest replicas that unready and new pods allow, and records whether there is an outage.
-    pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged) -> Replicas {
+    /// `estimate` is the floor for Ready pods without data.
+    pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged, estimate: Replicas) -> Replicas {
         let proposal = merged.proposal.unwrap_or(self.current);
-        let Some((floor, mut finding)) = self.take_strictest_finding(proposal) else {
-            if merged.may_scale_down {
-                self.history.had_outage = false;
-            }
+        self.note_outage(merged);
+        let needed = proposal.max(estimate);
+        let Some((floor, mut finding)) = self.take_strictest_finding(needed) else {
             return Replicas::ZERO;
         };
         // While a metric is unusable, it is unknown whether the lock would apply. Stuck pods may be the cause.
@@ -29,11 +30,11 @@ impl Pipeline<'_> {
             return Replicas::ZERO;
         }
         let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
-        if floor <= proposal.max(min) {
-            self.history.had_outage = false;
+        // An outage is reported even if unready pods already count as fully loaded, as they do with `perPod` (R10).
+        let is_outage = finding.cause == Cause::MostlyUnready { is_outage: true };
+        if floor <= min || proposal > self.current || floor <= needed && !is_outage {
             return Replicas::ZERO;
         }
-        self.history.had_outage = floor == self.current && (self.history.had_outage || finding.cause.is_stuck());
         finding.limit = Some(Rescale {
             from: proposal,
             to: floor,
@@ -42,42 +43,71 @@ impl Pipeline<'_> {
         floor
     }
 
+    /// Records an outage until its lock has ended.
+    fn note_outage(&mut self, merged: &Merged) {
+        let found = self.trail.findings.iter().filter_map(|it| match it.cause {
+            Cause::MostlyUnready { is_outage } => Some(is_outage),
+            _ => None,
+        });
+        match found.max() {
+            Some(is_outage) => self.history.had_outage |= is_outage,
+            None if merged.may_scale_down => self.history.had_outage = false,
+            None => {}
+        }
+    }
+
     /// Removes the findings about unready and new pods from the trail, and returns the one with the highest floor.
     fn take_strictest_finding(&mut self, proposal: Replicas) -> Option<(Replicas, Finding)> {
+        let mut taken = Vec::from_iter(self.unfinished_rollout());
         let findings = &mut self.trail.findings;
-        let taken: Vec<_> = findings
-            .extract_if(.., |it| it.cause.is_about_unready_or_new_pods())
-            .collect();
+        taken.extend(findings.extract_if(.., |it| it.cause.is_about_unready_or_new_pods()));
         let floors = taken.into_iter().map(|it| (self.floor_of(&it, proposal), it));
-        floors.max_by_key(|(floor, it)| (*floor, it.cause.is_stuck()))
+        floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_stuck())))
+    }
+
+    /// Reports the unready replicas of a rollout that no longer blocks scaling down, whatever the kind of metric.
+    fn unfinished_rollout(&self) -> Option<Finding> {
+        let Asked::Merged { winner, .. } = self.trail.asked else {
+            return None;
+        };
+        let unready = self.current.saturating_sub(self.observation.ready?);
+        if !self.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
+            return None;
+        }
+        let metric = &self.trail.metrics[winner].metric;
+        Some(Finding::new(metric, Cause::UnfinishedRollout { unready }))
     }
 
     fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Replicas {
-        let Some(load) = self.load_in_replicas(finding) else {
+        let Some(step) = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric)) else {
             return Replicas::ZERO;
         };
-        let floor = match finding.cause {
-            Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count } => {
-                let fewest_ready = self.current.saturating_sub(count);
-                if !self.are_too_many(fewest_ready, load, proposal) {
+        let floor = match (&finding.cause, self.load_in_replicas(step)) {
+            (Cause::MostlyUnready { .. }, _) => return self.current,
+            (Cause::UnfinishedRollout { unready }, _) => self.with_kept(proposal, *unready),
+            (Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count }, Some(load)) => {
+                if !self.are_too_many(self.current.saturating_sub(*count), load, proposal) {
                     return self.current;
                 }
-                proposal.get().max(1).saturating_add(self.kept_unready_replicas())
+                self.with_kept(proposal, self.kept_unready_replicas(step))
             }
-            Cause::NewPods { percent } => {
-                let hundredths = load.times_ceil(Replicas::new(percent.saturating_add(100)));
-                hundredths.get().div_ceil(100).min(proposal.get().saturating_add(1))
+            (Cause::NewPods { percent }, Some(load)) => {
+                let measured = 100_u32.saturating_sub(*percent).max(1);
+                load.times_ceil(Replicas::new(100)).get().div_ceil(measured)
             }
             _ => 0,
         };
         Replicas::new(floor).min(self.current)
     }
 
-    /// Returns the load of the finding's metric, divided by its target value. With `perPod`, it is that of all pods.
-    fn load_in_replicas(&self, finding: &Finding) -> Option<Ratio> {
-        let step = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric))?;
-        let load = step.reading.value().unwrap_or_default().or_zero_if_negative();
-        Some(Ratio::new(load, step.target?.amount()))
+    /// Returns the replicas that a metric's load needs, before rounding. With `perPod`, it is the load of all pods.
+    fn load_in_replicas(&self, step: &MetricStep) -> Option<Ratio> {
+        let target = step.target?;
+        let mut load = step.reading.value().unwrap_or_default().or_zero_if_negative();
+        if target.kind() == TargetKind::Value {
+            load = Quantity::from_nanos(load.nanos().saturating_mul(self.started_replicas().as_i128()));
+        }
+        Some(Ratio::new(load, target.amount()))
     }
 
     /// Returns whether a target with only `replicas` would scale down as well, for this load or for the cap.
@@ -89,14 +119,31 @@ impl Pipeline<'_> {
         load.ceil() < replicas && !load.per(replicas).is_within(down, up)
     }
 
-    /// Returns the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead.
-    fn kept_unready_replicas(&self) -> u32 {
-        match self.startup {
-            Some(startup) if !startup.removes_unready_first => {
-                let ready = self.observation.ready.unwrap_or_default();
-                startup.started.saturating_sub(ready).get()
-            }
-            Some(_) | None => 0,
+    /// Returns the count at which the Ready pods still meet the stabilized proposal, if `unready` pods stay too.
+    fn with_kept(&self, proposal: Replicas, unready: Replicas) -> u32 {
+        if unready == Replicas::ZERO {
+            return 0;
+        }
+        let held = self
+            .history
+            .shrink
+            .highest(self.now, self.policy.scale_down.window, self.base);
+        let stabilized = held.map_or(proposal, |(highest, _)| highest.max(proposal));
+        stabilized.get().max(1).saturating_add(unready.get())
+    }
+
+    /// Returns the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead. With
+    /// `perPod`, the proposal already includes those that run.
+    fn kept_unready_replicas(&self, step: &MetricStep) -> Replicas {
+        let Some(startup) = self.startup.filter(|it| !it.removes_unready_first) else {
+            return Replicas::ZERO;
+        };
+        let unready = startup
+            .started
+            .saturating_sub(self.observation.ready.unwrap_or_default());
+        match step.pods {
+            Some(pods) => Replicas::saturating(pods.unready as i128).min(unready),
+            None => unready,
         }
     }
 }

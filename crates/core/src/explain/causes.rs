@@ -4,29 +4,31 @@ use jiff::SignedDuration;
 
 use super::readings::why_failed;
 use super::{decimal, span, time};
+use crate::decision::Rescale;
 use crate::{Cause, Finding, Replicas};
 
 /// The maximum length of a selector in a message. A selector can be as long as a query, and the message must fit into
 /// the status.
 const LONGEST_SELECTOR: usize = 100;
 
+/// The remedy for pods that stay unready.
+const FIND_CAUSE: &str = "find the cause with kubectl describe pod, or set dataChecks: Disabled if they are unready on \
+    purpose";
+
 /// Returns the message for a finding of the data checks, including how the finding limits a scale-down.
 pub(super) fn finding(finding: &Finding) -> String {
-    let since = finding.since.map(|since| format!("since {}, ", time(since)));
-    let limit = finding.limit.map(|limit| {
-        let floor = limit.to;
-        if finding.cause.is_about_unready_or_new_pods() {
-            let stay = if floor.get() == 1 {
-                "replica stays"
-            } else {
-                "replicas stay"
-            };
-            return format!("{floor} {stay}, because ");
-        }
-        format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: ")
-    });
-    let (since, limit) = (since.unwrap_or_default(), limit.unwrap_or_default());
-    format!("{limit}{since}{}", cause(&finding.cause))
+    let cause = cause(&finding.cause);
+    let Some(Rescale { to: floor, .. }) = finding.limit else {
+        return cause;
+    };
+    let stay = match floor.get() {
+        1 => "1 replica stays".to_owned(),
+        _ => format!("{floor} replicas stay"),
+    };
+    if finding.cause.is_about_unready_or_new_pods() {
+        return format!("{stay}, because {cause}");
+    }
+    format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: {cause}")
 }
 
 /// Returns the message of a cause.
@@ -114,13 +116,27 @@ pub fn cause(cause: &Cause) -> String {
             &format!("when they are Ready again, at the latest at {}", time(*until)),
         ),
         Cause::UnreadyReplicas { count } => hold(
-            &format!("{} turned unready, so the query may lack their load", pods(*count)),
+            &format!(
+                "up to {} were not Ready, so the query may lack their load",
+                pods(*count)
+            ),
             "when they have been Ready for the query's range, or when the other pods are too many for the load",
         ),
         Cause::StuckReplicas { count } => format!(
-            "{} turned unready, and not all have recovered within two minutes, so the query may lack their load; find \
-             the cause with kubectl describe pod, or set dataChecks: Disabled if they are unready on purpose",
+            "up to {} were not Ready, and some have missed the progress deadline, so the query may lack their load; \
+             {FIND_CAUSE}",
             pods(*count)
+        ),
+        Cause::MostlyUnready { is_outage: false } => hold(
+            "fewer than half of the pods were Ready, so the query may lack load",
+            "when half have been Ready for the query's range",
+        ),
+        Cause::MostlyUnready { is_outage: true } => {
+            format!("an outage left fewer than half of the pods Ready, so the query may lack load; {FIND_CAUSE}")
+        }
+        Cause::UnfinishedRollout { unready } => format!(
+            "a rollout is stuck or paused, and a scale-down would keep up to {unready} unready pods instead of Ready \
+             ones; finish or undo the rollout"
         ),
         Cause::ChangingPods { count } => hold(
             &format!("pods were just added or removed, so up to {count} may lack data"),
@@ -128,7 +144,7 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::NewPods { percent } => hold(
             &format!("the query lacks the first requests of new pods, and may read up to {percent} % too low"),
-            "two minutes after their first scrape",
+            "within five minutes",
         ),
         Cause::ResumedPods { count } => hold(
             &format!(

@@ -88,6 +88,9 @@ fn rate(limit: &Limit, direction: Direction) -> String {
 fn rollout(rollout: &Rollout) -> String {
     match rollout {
         Rollout::GenerationLags => "the target's controller has not observed the latest spec yet".to_owned(),
+        Rollout::Updating { updated, replicas, .. } if updated >= replicas => {
+            "a rollout is in progress (old pods remain until the new ones are available)".to_owned()
+        }
         Rollout::Updating { updated, replicas, .. } => {
             format!("a rollout is in progress ({updated} of {replicas} replicas updated)")
         }

@@ -8,7 +8,7 @@ use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
 use crate::queue::{QueueLoad, QueuePart};
-use crate::{Cause, Decision, PartialCause, Quantity, Reading, Replicas, Target, TargetKind};
+use crate::{Cause, Decision, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// Describes one metric, such as "metric publish-rate: 173 per replica, target 100, recommends 6".
 pub fn metric(step: &MetricStep) -> String {
@@ -30,7 +30,7 @@ fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants
         (None, Some(_)) => format!("{}: {}", QueuePart::Waiting.name(), reading_of(step)),
     };
     if let (Some(_), Reading::Partial { cause, .. }) = (step.proposal, &step.reading)
-        && (findings.is_empty() && !wants_scale_up || is_warned(&step.reading))
+        && (findings.is_empty() && !wants_scale_up || step.reading.is_warned())
     {
         put(&mut text, format_args!(", but {}", partial(cause)));
     }
@@ -47,16 +47,6 @@ fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants
         }
     }
     text + findings
-}
-
-const fn is_warned(reading: &Reading) -> bool {
-    matches!(
-        reading,
-        Reading::Partial {
-            cause: PartialCause::Warning { .. },
-            ..
-        }
-    )
 }
 
 /// Returns the messages of a metric's findings or its remedy, each after a semicolon. Omits `CannotWake`, which
@@ -95,7 +85,7 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
         return described(step, Some(load), &findings, decision.wants_scale_up());
     }
     match step.reading.value() {
-        Some(value) if !findings.is_empty() && !is_warned(&step.reading) => format!("{value}{findings}"),
+        Some(value) if !findings.is_empty() && !step.reading.is_warned() => format!("{value}{findings}"),
         _ if decision.findings(&step.metric).any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
         _ => reading_of(step) + &findings,
     }
@@ -240,12 +230,13 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
     format!("{text}, {}", verdict(proposal))
 }
 
-/// Formats like [`amount`], but writes 0.667 for 666.667m. CPU keeps its millicores.
+/// Formats like [`amount`], but writes 0.667 for 666.667m. CPU and tiny target values keep their suffix.
 fn in_prose(target: Target, value: Quantity) -> String {
-    if value < Quantity::from_units(1) && target.source() != Source::Resource {
-        return decimal(value);
+    let has_suffix = target.source() == Source::Resource || target.amount() < Quantity::from_millis(10);
+    if has_suffix || value >= Quantity::from_units(1) {
+        return amount(target, value);
     }
-    amount(target, value)
+    decimal(value)
 }
 
 fn verdict(proposal: Proposal) -> String {
@@ -274,10 +265,8 @@ fn pods(counts: PodCounts, source: Source) -> String {
         (
             missing,
             match source {
-                // A pod has no rate while the range holds only one of its samples. If that is true of all, R41 says so.
-                Source::Query if measured + young > 0 => {
-                    "without a value; if that recurs with a rate, write a longer range, of at least four scrapes"
-                }
+                // A pod has no rate while the range holds only one of its samples.
+                Source::Query if measured + young > 0 => "without a value",
                 Source::Query => "without a series",
                 Source::Resource | Source::Memory | Source::Adapter => "without a sample",
             },

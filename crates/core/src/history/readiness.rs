@@ -1,18 +1,92 @@
-//! Tracks replicas that were Ready and no longer are. If overload makes their readiness probes fail, only a scale-up
-//! helps (R8).
+//! Tracks the target's Ready replicas. [`ReadyReplicas::record`] updates two states, each with its own status field:
 //!
-//! This state is not part of the text of [`History::encode`](super::History::encode), because older operators reject
-//! unknown words in that text.
+//! - [`Readiness`] has the time for which replicas have been unready. If overload makes their readiness probes fail,
+//!   only a scale-up helps (R8).
+//! - [`ReadinessLoss`] has the fewest that were Ready, for the lock of R2.
+//!
+//! Neither is part of the text of [`History::encode`], because older operators reject unknown words in that text.
+
+mod loss;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::Replicas;
+use super::History;
+use crate::{Policy, Replicas, TargetKind};
+pub use loss::ReadinessLoss;
 
 const VERSION: &str = "1";
 
 /// The maximum number of entries in `missing`. Beyond it, the oldest entry is dropped, which only delays the time at
 /// which its replicas count as lost.
 const CAPACITY: usize = 8;
+
+/// For this long after a scale-up, the status may not show yet that the new replicas are not Ready.
+const UNREPORTED_SHORTAGE: SignedDuration = SignedDuration::from_mins(4);
+
+/// The Ready replicas of a target at one evaluation.
+#[derive(Debug, Clone, Copy, Default)]
+#[non_exhaustive]
+pub struct ReadyReplicas<'a> {
+    /// The target's `status.readyReplicas`, if it has that field.
+    pub ready: Option<Replicas>,
+    /// The target's `spec.replicas`.
+    pub replicas: Replicas,
+    /// The revision of the pod template, if the target's kind has one.
+    pub template: Option<&'a str>,
+    /// The target's `resourceVersion`.
+    pub version: &'a str,
+    /// The time that a pod may take to become Ready.
+    pub progress_deadline: SignedDuration,
+}
+
+impl ReadyReplicas<'_> {
+    /// Updates both states, or resets one that no metric needs, so that it causes no status writes. `look_back` is the
+    /// longest of the queries that the lock applies to.
+    pub fn record(
+        &self,
+        readiness: &mut Readiness,
+        loss: &mut ReadinessLoss,
+        policy: &Policy,
+        look_back: Option<SignedDuration>,
+        now: Timestamp,
+    ) {
+        let mut targets = policy.metrics.iter().filter_map(|metric| metric.target);
+        let has_value_target = targets.any(|target| target.kind() == TargetKind::Value);
+        match (self.template, self.ready) {
+            (Some(template), Some(ready)) if has_value_target => readiness.observe(template, ready, self.replicas, now),
+            _ => *readiness = Readiness::default(),
+        }
+        if look_back.is_some() || has_value_target || policy.bounds.sleeps_after().is_some() {
+            loss.observe(self, look_back, now);
+        } else {
+            *loss = ReadinessLoss::default();
+        }
+    }
+}
+
+impl History {
+    /// Restores the state of `status.readinessLoss`, and sets `had_outage`. Without that field, the peak is the stored
+    /// one of R8, or else the replica count if all replicas were Ready. So an outage also counts if it began while no
+    /// operator ran.
+    pub fn resume_readiness_loss(
+        &mut self,
+        stored: Option<&str>,
+        not_ready_since: Option<Timestamp>,
+        now: Timestamp,
+    ) -> ReadinessLoss {
+        if let Some(text) = stored {
+            let loss = ReadinessLoss::decode(text, not_ready_since, now).unwrap_or_default();
+            // The text does not say for how long the replicas were unready, so assume the worst (R16).
+            self.had_outage = loss.has_deep_loss();
+            return loss;
+        }
+        let may_have_new_pods = not_ready_since.is_some() || self.changes.have_replicas_come(UNREPORTED_SHORTAGE, now);
+        if may_have_new_pods || !self.acting {
+            return ReadinessLoss::with_peak(self.readiness.peak());
+        }
+        ReadinessLoss::with_peak(self.last_replicas.unwrap_or_default())
+    }
+}
 
 /// The peak number of Ready replicas of one pod template, and how many of them are now unready.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Pod, PodCounts, PodMetric, PodMetricError, PodPhase, PodReady, PodSample, PodTarget, Share, WarmUp};
-use crate::Quantity;
+use crate::{Quantity, Startup};
 
 /// The target's pods by category, without terminating and terminated pods.
 #[derive(Debug, Default)]
@@ -98,7 +98,7 @@ fn group(metric: &PodMetric<'_>, pod: &Pod) -> Group {
     let is_young = pod.started.is_none_or(|started| started > sample.since);
     match metric.warm_up {
         WarmUp::Sample if is_young => Group::Young(sample),
-        WarmUp::Ready { lasting } if is_young || !has_been_ready(pod, metric.now, lasting.duration()) => {
+        WarmUp::Ready { lasting } if is_young || !has_been_ready(pod, sample, metric.now, lasting.duration()) => {
             Group::Young(sample)
         }
         WarmUp::Cpu {
@@ -118,12 +118,19 @@ fn group(metric: &PodMetric<'_>, pod: &Pod) -> Group {
 }
 
 /// Returns whether a pod has been Ready for `lasting`. Without a `Ready` condition, its start time counts.
-fn has_been_ready(pod: &Pod, now: Timestamp, lasting: SignedDuration) -> bool {
+///
+/// A pod that has just started up must have been Ready throughout its sample, because the pod that it replaced served
+/// its share before, and is not part of the result.
+fn has_been_ready(pod: &Pod, sample: PodSample, now: Timestamp, lasting: SignedDuration) -> bool {
     let since = match pod.ready {
         Some(PodReady { status, since }) => (status == Some(true)).then_some(since),
         None => pod.started,
     };
-    since.is_some_and(|since| now.duration_since(since) >= lasting)
+    let Some((since, started)) = since.zip(pod.started) else {
+        return false;
+    };
+    let is_startup = since.duration_since(started) < Startup::PROGRESS_DEADLINE;
+    now.duration_since(since) >= lasting && !(is_startup && since > sample.since)
 }
 
 /// Returns whether the HPA would ignore this pod's CPU sample, because CPU usage is high while a process starts.

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use autoscaler_api::{MetricStatus, v1beta1};
 use autoscaler_core::cap::Cap;
-use autoscaler_core::history::{Readiness, Stored};
+use autoscaler_core::history::{Readiness, ReadinessLoss, Stored};
 use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Change, Continuity, History, Replicas};
-use autoscaler_promql::ReadinessLoss;
 use jiff::{SignedDuration, Timestamp};
 
 use super::latency::LatencyState;
@@ -22,8 +21,6 @@ use crate::workload::shortage::Shortage;
 pub(crate) struct Memory {
     /// The past recommendations and changes of the replica count.
     pub history: History,
-    /// Whether the history's readiness data must be stored in the status for the next leader.
-    pub stores_readiness: bool,
     /// The recent Ready counts, if a rule needs them (R2, R8, R25).
     pub readiness_loss: ReadinessLoss,
     /// The UID of the target that the history belongs to.
@@ -80,15 +77,9 @@ impl Memory {
         let not_ready_since = status.not_ready_since.as_ref().map(|since| since.0);
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         Self {
-            readiness_loss: ReadinessLoss::resume(
-                whole.readiness_loss.as_deref(),
-                not_ready_since,
-                &mut history,
-                when.now,
-            ),
+            readiness_loss: history.resume_readiness_loss(whole.readiness_loss.as_deref(), not_ready_since, when.now),
             history,
             cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
-            stores_readiness: status.readiness.is_some(),
             target_uid: status.target_uid.clone(),
             sources: ResolvedSources::remembered(status.sources.clone()),
             target_kind: None,

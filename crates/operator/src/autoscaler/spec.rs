@@ -325,6 +325,7 @@ impl CompiledMetric {
                 .as_ref()
                 .is_some_and(|target| target.average_value.is_some());
             query.checks.can_estimate = is_average && spec.membership.is_none();
+            query.checks.has_lock = query.checks.is_checked && metric.target.is_some() && spec.membership.is_none();
             query.checks.interval = SignedDuration::from_secs(spec.interval_seconds.into());
             query.checks.reports_long_range = spec.membership.is_none() && QueuePart::from_name(&query.name).is_none();
             return Self::Query(query);

@@ -46,6 +46,7 @@ impl Decided {
         inputs.cap_reading = seen.cap_reading.as_ref();
         inputs.queue = seen.spec.queue.as_deref().copied();
         inputs.startup = seen.startup();
+        inputs.has_old_replica_set = seen.target.has_old_replica_set;
         seen.details.cap = autoscaler.memory.cap;
         seen.missing_forecasts.clear();
         let decision = inputs.decide(&mut seen.details, |metric, reading| {

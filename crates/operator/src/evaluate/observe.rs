@@ -9,10 +9,10 @@ use autoscaler_api::Mode;
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::history::Sleep;
+use autoscaler_core::history::{ReadinessLoss, ReadyReplicas, Sleep};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
-use autoscaler_promql::{PodNames, ReadinessLoss, ReadinessObservation};
+use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
@@ -245,7 +245,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         }
     }
     let rollout = rollout(memory, &target, now);
-    note_readiness(memory, &spec, &target, rollout, now);
+    note_readiness(memory, &spec, &target, now);
     let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
         Box::pin(watch_pods(context, watch, &namespace, &reference, &target))
             .await
@@ -269,7 +269,12 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             target: &target,
             pods: own.map(Vec::as_slice),
         };
-        spec.notes.extend(shortage.describe(&context.targets, subject, now));
+        let mut note = shortage.describe(&context.targets, subject, now);
+        // A pod that starts is not worth a note, but one that was Ready is at once.
+        if note.is_none() && memory.readiness_loss.unready() > Replicas::ZERO {
+            note = shortage::ready_count(&target);
+        }
+        spec.notes.extend(note);
     }
     let observation = Observation {
         replicas: target.replicas.unwrap_or(Replicas::ZERO),
@@ -389,23 +394,17 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
 }
 
 /// Records which replicas are no longer Ready.
-fn note_readiness(
-    memory: &mut Memory,
-    spec: &CompiledSpec,
-    target: &TargetView,
-    rollout: Option<Rollout>,
-    now: Timestamp,
-) {
-    let observed = ReadinessObservation {
-        ready: target.ready,
-        replicas: target.replicas.unwrap_or_default(),
-        template: target.template.as_deref(),
-        rollout,
-        now,
-    };
-    let queries: Vec<_> = spec.queries().map(|it| (&it.checks, it.query.look_back())).collect();
+fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
+    let mut observed = ReadyReplicas::default();
+    observed.ready = target.ready;
+    observed.replicas = target.replicas.unwrap_or_default();
+    observed.template = target.template.as_deref();
+    observed.version = &target.resource_version;
+    observed.progress_deadline = target.progress_deadline;
+    let locking = spec.queries().filter(|it| it.checks.has_lock);
+    let look_back = locking.map(|it| it.query.look_back()).max();
     let readiness = &mut memory.history.readiness;
-    memory.stores_readiness = observed.record(readiness, &mut memory.readiness_loss, &spec.policy, &queries);
+    observed.record(readiness, &mut memory.readiness_loss, &spec.policy, look_back, now);
 }
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {

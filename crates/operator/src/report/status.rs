@@ -79,8 +79,7 @@ fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
     status.idle_since = history.sleep.idle_since.map(time);
     status.sources.clone_from(&memory.sources.identities);
     status.last_replicas = history.last_replicas.map(Replicas::as_i32);
-    status.readiness =
-        (memory.stores_readiness && history.readiness != Readiness::default()).then(|| history.readiness.encode());
+    status.readiness = (history.readiness != Readiness::default()).then(|| history.readiness.encode());
 }
 
 /// Sets the membership conditions and fields of the status.

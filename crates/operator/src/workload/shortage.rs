@@ -112,9 +112,10 @@ impl Shortage {
         let why = known.or(self.cause.as_deref()).or(target.timed_out.as_deref());
         let why = why.map(|why| clip(why.trim_end_matches('.').to_owned(), MAX_REASON));
         let why = why.map_or(String::new(), |why| format!("{CAUSE}{why}"));
-        let (ready, desired, since) = (target.ready?, target.replicas?, explain::time(self.since));
         Some(format!(
-            "only {ready} of {desired} replicas are Ready since {since}{why}"
+            "{} since {}{why}",
+            ready_count(target)?,
+            explain::time(self.since)
         ))
     }
 
@@ -135,6 +136,14 @@ impl Shortage {
             AbortOnDropHandle::new(tokio::spawn(find.in_current_span()))
         });
     }
+}
+
+/// Returns a message such as "only 6 of 10 replicas are Ready".
+pub(crate) fn ready_count(target: &TargetView) -> Option<String> {
+    Some(format!(
+        "only {} of {} replicas are Ready",
+        target.ready?, target.replicas?
+    ))
 }
 
 /// Updates the shortage from the target, and returns it. `rollout` is the time of a rollout's last progress, which

@@ -8,7 +8,6 @@ use tokio::time::Instant;
 use super::inspect::inspect;
 use super::probing::Probes;
 use super::ranges::check_rates;
-use super::understated::unready_replicas_without_probe;
 use super::{Checked, ProbeContext, after_query, before_change};
 use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
@@ -60,9 +59,8 @@ impl Prometheus {
         let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
         let probes = Probes::new(self, query, context, None, deadline);
         let mut checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
-        if context.is_checked && query.has_unknown_series() && checked.reading.value().is_some() {
-            let unready = unready_replicas_without_probe(query.look_back(), context);
-            checked.causes.extend(unready);
+        if query.has_unknown_series() && checked.reading.value().is_some() {
+            checked.causes.extend(context.unready_within(query.look_back()));
         }
         Measured {
             checked: probes.with_warnings(checked),

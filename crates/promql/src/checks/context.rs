@@ -1,9 +1,9 @@
 //! The settings and replica counts that the data checks need.
 
-use autoscaler_core::{FAULT_DELAY, History, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_core::history::ReadinessLoss;
+use autoscaler_core::{Cause, FAULT_DELAY, History, Reading, Replicas, Startup, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
-use super::readiness_loss::ReadinessLoss;
 use crate::pod_names::PodNames;
 use crate::response::PodLabels;
 
@@ -16,6 +16,7 @@ const STAYS_IN_UP: SignedDuration = SignedDuration::from_mins(2);
 
 /// The settings of a metric and the state of its target, as input to the data checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct ProbeContext {
     /// Whether the data checks run. False with `dataChecks: Disabled`.
     pub is_checked: bool,
@@ -27,9 +28,12 @@ pub struct ProbeContext {
     pub when_nan: WhenNan,
     /// The labels of `perPod`.
     pub per_pod: Option<PodLabels>,
-    /// Whether a pod without data can be counted as one fully loaded replica, and unready replicas lock a scale-down.
-    /// True if the metric uses `averageValue` and `spec.membership` is not set.
+    /// Whether a pod without data can be counted as one fully loaded replica. True if the metric uses `averageValue`
+    /// and `spec.membership` is not set.
     pub can_estimate: bool,
+    /// Whether unready and new pods limit a scale-down. False without data checks, for a limiting query, and with
+    /// `spec.membership`, where the load that is assumed for a leaving member would abort its leave (M5).
+    pub has_lock: bool,
     /// The evaluation interval, which an advised range must cover.
     pub interval: SignedDuration,
     /// Whether to report a range that is much too long (R42). False for a queue, and with `spec.membership`.
@@ -54,12 +58,32 @@ impl ProbeContext {
             when_nan: WhenNan::Hold,
             per_pod: None,
             can_estimate: false,
+            has_lock: false,
             interval: SignedDuration::ZERO,
             reports_long_range: false,
             namespace: String::new(),
             pod_names: None,
             workload: Workload::default(),
             readiness_loss: ReadinessLoss::default(),
+        }
+    }
+
+    /// Reports the replicas that were unready within the last `period`, if the lock applies.
+    pub(super) fn unready_within(&self, period: SignedDuration) -> Option<Cause> {
+        if !self.has_lock {
+            return None;
+        }
+        self.readiness_loss.within(period, self.workload.replicas)
+    }
+
+    /// Returns the unready replicas that need no estimate, because the lock covers them or they are starting.
+    pub(super) fn known_unready(&self) -> Replicas {
+        match self.readiness_loss.started() {
+            Some(_) if self.has_lock && self.workload.may_be_starting => {
+                self.workload.replicas.saturating_sub(self.workload.ready)
+            }
+            Some(_) if self.has_lock => self.readiness_loss.unready(),
+            Some(_) | None => Replicas::ZERO,
         }
     }
 
@@ -72,14 +96,15 @@ impl ProbeContext {
 
 /// The replica counts of a target, now and within a query's lookback.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent facts about the target"
+)]
 pub struct Workload {
     /// The target's `spec.replicas`.
     pub replicas: Replicas,
     /// The Ready replicas, or 0 if the kind does not report them.
     pub ready: Replicas,
-    /// The number of replicas that became unready within the lookback, and the time at which the lookback will no
-    /// longer include that event.
-    pub turned_unready: Option<(Replicas, Timestamp)>,
     /// The highest recent replica count. The series of that many pods may still be within the lookback.
     pub replicas_before: Replicas,
     /// The number of pods that were just removed while other pods lacked data. The removed pods may still be scraped,
@@ -89,6 +114,8 @@ pub struct Workload {
     pub has_lasting_loss: bool,
     /// Whether replicas were added within the lookback.
     pub has_scaled_up: bool,
+    /// Whether the pods of a scale-up may still be starting.
+    pub may_be_starting: bool,
     /// Whether replicas were removed within the last six minutes.
     pub has_scaled_down: bool,
 }
@@ -103,7 +130,6 @@ impl Workload {
         now: Timestamp,
     ) -> Self {
         let changes = &history.changes;
-        let turned_unready = history.readiness.turned_unready(look_back, now);
         let mut scale_downs = changes.as_slice().iter().filter(|change| change.to < change.from);
         let before = |within| changes.replicas_before(within, now, replicas);
         let stopping = Replicas::new(
@@ -122,9 +148,9 @@ impl Workload {
                 stopping
             },
             ready: ready.unwrap_or_default().min(replicas),
-            turned_unready: turned_unready.map(|(count, at)| (count, at.saturating_add(look_back).unwrap_or(at))),
             replicas_before: before(look_back).with_series,
             has_scaled_up: changes.have_replicas_come(look_back, now),
+            may_be_starting: changes.have_replicas_come(Startup::PROGRESS_DEADLINE, now),
             has_scaled_down: scale_downs.any(|change| now.duration_since(change.at) < AFTER_SCALE_DOWN),
         }
     }
@@ -132,12 +158,5 @@ impl Workload {
     /// Returns how many of `pods` remain after subtracting the pods that may be terminating.
     pub(super) fn staying(self, pods: usize) -> usize {
         pods.saturating_sub(self.stopping.get() as usize)
-    }
-
-    /// Returns how many pods should have data. This includes pods that recently became unready, because overload can
-    /// make a pod unready and remove it from the scrape targets.
-    pub(super) fn expected_pods(self) -> usize {
-        let unready = self.turned_unready.map_or(0, |(count, _)| count.get());
-        self.ready.get().saturating_add(unready).min(self.replicas.get()) as usize
     }
 }

@@ -20,8 +20,6 @@ pub struct Current {
     pub suppliers_before: u64,
     /// The target's pods that have a series.
     pub pods: Vec<PodSeries>,
-    /// The number of pods in `pods` that the query's join excludes.
-    pub pods_left_out: usize,
     /// The scrape targets that had series within [`HISTORY`](super::HISTORY), and are down.
     pub down: BTreeSet<ScrapeTarget>,
     /// Those of `down` that are scraped, but have no series now and report that their backend is down.

@@ -8,14 +8,12 @@ use futures::future::try_join_all;
 
 use super::facts::{PodSeries, Range, ScrapeTarget, Scrapes};
 use super::selected::Selected;
-use super::{HISTORY, ProbeContext, Store, Workload};
-use crate::plan::QueryPlan;
+use super::{HISTORY, NEW_FOR, ProbeContext, Store, Workload};
 
 /// Returns the finding that restricts a scale-down most. A finding that blocks the scale-down comes first, then the one
 /// with the most missing pods.
 pub(super) async fn find<S: Store>(
     store: &S,
-    plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
@@ -24,12 +22,8 @@ pub(super) async fn find<S: Store>(
     if suppliers.as_ref().is_some_and(|cause| cause.missing_pods().is_none()) {
         return Ok(suppliers);
     }
-    let unready = selectors.iter().find_map(|selected| unready(plan, selected, context));
     let replicas = (is_total && context.can_estimate).then_some(context.workload.replicas);
-    let other = match unready.filter(|_| is_total) {
-        Some(unready) => Some(unready),
-        None => find_short_range(store, selectors, replicas).await?,
-    };
+    let other = find_short_range(store, selectors, replicas).await?;
     Ok(strictest([other, suppliers]))
 }
 
@@ -62,10 +56,11 @@ pub(super) async fn find_selector_loss<S: Store>(
     let Selected { scope, current, .. } = selected;
     let knows_pods = context.pod_names.is_some();
     let mut workload = context.workload;
-    let has_just_scaled_down = workload.stopping > Replicas::ZERO && current.down.is_empty();
+    let known_unready = context.known_unready();
+    let has_just_scaled_down = workload.stopping > Replicas::ZERO && as_replicas(current.down.len()) <= known_unready;
     if has_just_scaled_down {
         // The pods that lacked data may have been new ones, which have been scraped since.
-        let new = Replicas::saturating(store.new_suppliers(scope).await?.into());
+        let new = Replicas::saturating(store.new_suppliers(scope, NEW_FOR).await?.into());
         workload.stopping = workload.stopping.saturating_sub(new);
     }
     let has_every_pod = workload.staying(selected.pods_with_data().len()) >= workload.replicas.get() as usize;
@@ -102,7 +97,7 @@ pub(super) async fn find_selector_loss<S: Store>(
     if !may_lack_pods {
         return Ok(None);
     }
-    let lacking = match unscraped(selected, &suppliers, &scrapes, workload) {
+    let lacking = match unscraped(selected, &suppliers, &scrapes, workload, known_unready) {
         Some(0) => None,
         Some(count) => {
             let count = as_replicas(count);
@@ -123,7 +118,7 @@ pub(super) async fn find_selector_loss<S: Store>(
         return Ok(Some(Cause::ChangingPods { count }));
     }
     // In a long rollout or a drain of nodes, some pod always lacks data, but each only briefly.
-    if workload.has_lasting_loss && store.new_suppliers(scope).await? >= count.get().into() {
+    if workload.has_lasting_loss && store.new_suppliers(scope, NEW_FOR).await? >= count.get().into() {
         return Ok(Some(Cause::ChangingPods { count }));
     }
     Ok(lacking)
@@ -140,13 +135,14 @@ fn backend_down<Scope>(selected: &Selected<'_, Scope>, target: &ScrapeTarget, po
     })
 }
 
-/// Counts the Ready or crash-looping pods that are not scraped. Returns `None` if no job scrapes the series from the
-/// pods.
+/// Counts the Ready or crash-looping pods that are not scraped, without the `known_unready` ones. Returns `None` if no
+/// job scrapes the series from the pods.
 fn unscraped<Scope>(
     selected: &Selected<'_, Scope>,
     suppliers: &[PodSeries],
     scrapes: &Scrapes,
     workload: Workload,
+    known_unready: Replicas,
 ) -> Option<usize> {
     let down = &selected.current.down;
     let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
@@ -168,7 +164,8 @@ fn unscraped<Scope>(
     let crash_looping = down
         .len()
         .min((workload.replicas.get() as usize).saturating_sub(reached));
-    Some(workload.expected_pods().saturating_sub(reached).max(crash_looping))
+    let ready = (workload.ready.get() as usize).saturating_sub(reached);
+    Some(ready.max(crash_looping.saturating_sub(known_unready.get() as usize)))
 }
 
 /// Counts the pods that have stopped pushing their series.
@@ -183,9 +180,7 @@ async fn silent<S: Store>(
         !scrapes.jobs.contains(&target.job) && !selected.leaf.selector.is_recorded(&target.instance)
     };
     let with_data = selected.pods_with_data();
-    let lacking = workload
-        .expected_pods()
-        .saturating_sub(workload.staying(with_data.len()));
+    let lacking = (workload.ready.get() as usize).saturating_sub(workload.staying(with_data.len()));
     if lacking == 0 || !suppliers.iter().any(is_pushed) {
         return Ok(None);
     }
@@ -195,18 +190,6 @@ async fn silent<S: Store>(
         selector: selected.leaf.name(),
         count: as_replicas(count),
     }))
-}
-
-/// Finds pods that have become unready, for example under overload, and that the query's join therefore excludes.
-fn unready<Scope>(plan: &QueryPlan, selected: &Selected<'_, Scope>, context: &ProbeContext) -> Option<Cause> {
-    let (count, until) = context.workload.turned_unready?;
-    let current = &selected.current;
-    let is_left_out = current.pods_left_out > 0 || plan.joins_readiness && !current.pods.is_empty();
-    is_left_out.then(|| Cause::UnreadyPods {
-        selector: selected.leaf.name(),
-        count,
-        until,
-    })
 }
 
 /// Reports a range that has too few samples, or a result that is computed only from series that get no new samples.
@@ -274,6 +257,10 @@ async fn coverage<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
         return Ok(Coverage::Full);
     }
     if range.series_before == 0 {
+        return Ok(Coverage::Short);
+    }
+    // After a restart of the source, the rules below accept a rate that lacks a third of a short range.
+    if store.was_down_within(selected.leaf.look_back) && range.min_samples < range.max_samples_before {
         return Ok(Coverage::Short);
     }
     if lacks_samples(&range) {

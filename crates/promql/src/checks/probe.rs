@@ -10,7 +10,6 @@ use autoscaler_core::Failure;
 use autoscaler_core::probe::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::checks::NEW_FOR;
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
 use crate::plan::{AND_SAME_SERIES, LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
@@ -89,9 +88,6 @@ impl Probe<'_> {
         }
         if let Some((own, labels)) = self.own_pods_selector() {
             rows.push(row("pods", &self.age("max", &labels, &own.alone())));
-            if leaf.is_joined() {
-                rows.push(row("joined_pods", &self.by("count", &labels, &own.instant(NOW))));
-            }
         }
         rows.join(" or ")
     }
@@ -115,9 +111,6 @@ impl Probe<'_> {
         if newest.is_none() && series > 0 {
             return Err(malformed());
         }
-        let (pods, joined) = (self.pods(rows, "pods", true)?, self.pods(rows, "joined_pods", false)?);
-        let names = |pods: &[PodSeries]| pods.iter().map(|pod| &pod.pod).collect::<BTreeSet<_>>().len();
-        let left_out = names(&pods).saturating_sub(names(&joined));
         let without_backend = rows.named(DOWN).filter(|row| row.number > 0.0);
         Ok(Current {
             series,
@@ -125,8 +118,7 @@ impl Probe<'_> {
             oldest: rows.age("oldest")?,
             suppliers: rows.count("suppliers")?,
             suppliers_before: rows.count("suppliers_before")?,
-            pods,
-            pods_left_out: if self.leaf.is_joined() { left_out } else { 0 },
+            pods: self.pods(rows, "pods", true)?,
             lacks_up: !self.jobs.names.is_subset(&self.jobs.scraped),
             down: rows.named(DOWN).map(Row::target).collect(),
             without_backend: without_backend.map(Row::target).collect(),
@@ -491,17 +483,17 @@ impl Probe<'_> {
         Some(row("replaced", &format!("({covered}) unless {older}")))
     }
 
-    /// Returns the probe that counts the suppliers whose series have begun within [`NEW_FOR`].
-    pub(crate) fn new_suppliers_text(&self) -> String {
+    /// Returns the probe that counts the suppliers whose series have begun `within` this time.
+    pub(crate) fn new_suppliers_text(&self, within: SignedDuration) -> String {
         // Longer than the back-off of a crashing container, which must not count as new.
         let earlier = self
             .leaf
-            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, NEW_FOR);
+            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, within);
         let earlier = self.by("count", &POD, &earlier);
         let current = self.by("count", &POD, &self.leaf.instant(NOW));
         let new = self.by("count", &[], &format!("{current} unless {earlier}"));
         // If the source had no series at all, it may have lost its past.
-        let any = self.by("count", &[], &self.leaf.instant(NEW_FOR));
+        let any = self.by("count", &[], &self.leaf.instant(within));
         row("new", &format!("{new} and {any}"))
     }
 

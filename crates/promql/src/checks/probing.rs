@@ -321,8 +321,11 @@ impl Store for Probes<'_> {
         Ok(Rows::new(&response)?.count("replaced")? > 0)
     }
 
-    async fn new_suppliers(&self, scope: &Scope) -> Result<u64, Failure> {
-        Rows::new(&*self.fetch(scope, |probe| Some(probe.new_suppliers_text())).await?)?.count("new")
+    async fn new_suppliers(&self, scope: &Scope, within: SignedDuration) -> Result<u64, Failure> {
+        let response = self
+            .fetch(scope, |probe| Some(probe.new_suppliers_text(within)))
+            .await?;
+        Rows::new(&response)?.count("new")
     }
 
     async fn may_be_own(&self, scope: &Scope) -> Result<bool, Failure> {
@@ -391,6 +394,10 @@ impl Store for Probes<'_> {
     fn has_responded_for(&self, look_back: SignedDuration) -> bool {
         let health = self.prometheus.health();
         health.has_responded_for(look_back, Instant::now())
+    }
+
+    fn was_down_within(&self, look_back: SignedDuration) -> bool {
+        self.prometheus.health().was_down_within(look_back, Instant::now())
     }
 
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure> {

@@ -26,7 +26,8 @@ pub(crate) async fn check_rates<S: Store>(
     let reading = Reading::NotANumber { source_proven: false };
     let rates = plan.leaves.iter().filter(|leaf| leaf.rate_function.is_some());
     let selectors = try_join_all(rates.map(|leaf| Selected::probe_current(store, leaf, &reading))).await?;
-    find_too_few_samples(store, &selectors, is_total(plan, context), context).await
+    let counts_each_series = is_total(plan, context) || context.per_pod.is_some();
+    find_too_few_samples(store, &selectors, counts_each_series, context).await
 }
 
 /// Reports a selector that has series, but none with the two samples that its function needs. If the result `is_total`,

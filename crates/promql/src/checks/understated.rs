@@ -1,29 +1,30 @@
 //! Finds the target's pods that are part of a result, but with less than their load (R2, R10).
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Failure, Replicas};
+use autoscaler_core::{Cause, Failure};
 use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Checked, ProbeContext, Store, loss};
+use super::{Checked, NEW_FOR, ProbeContext, Store, loss};
+use crate::plan::LOOKBACK_DELTA;
 
 /// How long a recovered replica counts for a selector without a range. That reads only the newest sample, so the pod
 /// needs only its clients back, and a scrape.
 const GAUGE_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
 
-/// Reports unready replicas, new pods and fading rates, for a result that may otherwise cause a scale-down.
+/// Reports new pods and fading rates, for a result that may otherwise cause a scale-down.
 pub(super) async fn find<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
     checked: &Checked,
     context: &ProbeContext,
 ) -> Result<Vec<Cause>, Failure> {
-    // With `spec.membership`, the load that is assumed for a leaving member would abort its leave (M5).
-    if !context.can_estimate {
-        return Ok(Vec::new());
+    let mut causes = Vec::new();
+    if !context.has_lock {
+        return Ok(causes);
     }
-    let mut causes = Vec::from_iter(unready_replicas(store, selectors, context).await?);
     for selected in selectors.iter().filter(|selected| !selected.leaf.lingers) {
         causes.extend(new_pods(store, selected, context).await?);
         let with_data = selected.pods_with_data();
@@ -43,8 +44,8 @@ pub(super) async fn find<S: Store>(
     Ok(causes)
 }
 
-/// Reports how much a total of rates may lack, because each new pod's series misses up to one scrape interval. With
-/// `perPod`, R10 covers new pods.
+/// Reports how much a total of rates may lack, up to a half. A new pod has no rate until it has been discovered and
+/// scraped twice, so it misses up to three scrape intervals. With `perPod`, R10 covers new pods.
 async fn new_pods<S: Store>(
     store: &S,
     selected: &Selected<'_, S::Scope>,
@@ -57,10 +58,11 @@ async fn new_pods<S: Store>(
     if !has_begun || context.per_pod.is_some() || selected.current.pods.is_empty() {
         return Ok(None);
     }
-    let new = store.new_suppliers(&selected.scope).await?;
-    let of_one_pod = interval.as_millis().saturating_mul(100) / range.as_millis().max(1);
+    let within = range.clamp(NEW_FOR, LOOKBACK_DELTA);
+    let new = store.new_suppliers(&selected.scope, within).await?;
+    let of_one_pod = interval.as_millis().saturating_mul(300) / range.as_millis().max(1);
     let percent = of_one_pod.saturating_mul(new.into()) / i128::from(selected.current.suppliers.max(1));
-    let percent = u32::try_from(percent).unwrap_or(u32::MAX);
+    let percent = u32::try_from(percent.min(50)).unwrap_or_default();
     Ok((percent > 0).then_some(Cause::NewPods { percent }))
 }
 
@@ -70,52 +72,28 @@ pub(super) async fn unready_replicas<S: Store>(
     selectors: &[Selected<'_, S::Scope>],
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
-    let mut count = Replicas::ZERO;
-    let mut supplied = None;
-    for selected in selectors {
-        let Selected {
-            leaf, scope, current, ..
-        } = selected;
-        let lateness = selected.lateness().unwrap_or_default();
-        let period = if leaf.over_time {
-            leaf.look_back + lateness
-        } else {
-            // A pod that stops pushing keeps the value that it had while it was unready.
-            (leaf.look_back.min(GAUGE_RECOVERY) + lateness).max(current.oldest.unwrap_or_default())
+    let mut longest_first: Vec<_> = selectors.iter().map(|it| (recovery(it), it)).collect();
+    longest_first.sort_by_key(|(period, _)| Reverse(*period));
+    for (period, Selected { scope, current, .. }) in longest_first {
+        let Some(cause) = context.unready_within(period) else {
+            break;
         };
-        let unready = unready_within(period + leaf.short_offset(), context);
-        if unready > count && (!current.pods.is_empty() || store.may_be_own(scope).await?) {
-            count = unready;
-            supplied = Some(scope);
+        if !current.pods.is_empty() || store.may_be_own(scope).await? {
+            return Ok(Some(cause));
         }
     }
-    let Some(scope) = supplied else { return Ok(None) };
-    let Some(stuck) = context.readiness_loss.stuck() else {
-        return Ok(Some(Cause::UnreadyReplicas { count }));
-    };
-    // While nodes are drained, some replica is always unready, but each only briefly.
-    if context.readiness_loss.is_half_ready() && store.new_suppliers(scope).await? >= stuck.get().into() {
-        return Ok(Some(Cause::UnreadyReplicas { count }));
-    }
-    Ok(Some(Cause::StuckReplicas { count }))
+    Ok(None)
 }
 
-/// Reports the replicas that were unready within the lookback of a query that cannot be probed.
-pub(super) fn unready_replicas_without_probe(look_back: SignedDuration, context: &ProbeContext) -> Option<Cause> {
-    let count = unready_within(look_back, context);
-    if count == Replicas::ZERO {
-        None
-    } else if context.readiness_loss.stuck().is_some() {
-        Some(Cause::StuckReplicas { count })
+/// Returns for how long a selector shows that a pod was unready.
+fn recovery<Scope>(selected: &Selected<'_, Scope>) -> SignedDuration {
+    let Selected { leaf, current, .. } = selected;
+    let lateness = selected.lateness().unwrap_or_default();
+    let period = if leaf.over_time {
+        leaf.look_back + lateness
     } else {
-        Some(Cause::UnreadyReplicas { count })
-    }
-}
-
-/// Returns the replica count less the fewest Ready replicas of the last `period`, or 0 if no lock applies.
-fn unready_within(period: SignedDuration, context: &ProbeContext) -> Replicas {
-    match context.readiness_loss.fewest_ready(period) {
-        Some(fewest) if context.can_estimate => context.workload.replicas.saturating_sub(fewest),
-        Some(_) | None => Replicas::ZERO,
-    }
+        // A pod that stops pushing keeps the value that it had while it was unready.
+        (leaf.look_back.min(GAUGE_RECOVERY) + lateness).max(current.oldest.unwrap_or_default())
+    };
+    period + leaf.short_offset()
 }

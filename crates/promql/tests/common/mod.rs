@@ -17,6 +17,7 @@ pub(crate) fn context(name: &str, replicas: u32) -> ProbeContext {
     let replicas = Replicas::new(replicas);
     ProbeContext {
         can_estimate: true,
+        has_lock: true,
         namespace: "shop".to_owned(),
         pod_names: Some(PodNames::for_stateful_set(name)),
         workload: Workload {

@@ -7,7 +7,9 @@ use std::ops::Range;
 use autoscaler_core::{Continuity, FailureClass, Replicas};
 use jiff::SignedDuration;
 
+use super::workload::{Pod, Strategy, Workload};
 use crate::operator::Operator;
+use crate::pods::Pods;
 use crate::runner::Form;
 use crate::scenario::{Answers, Event, Readiness, RolloutSeen, Scenario, TimelineEvent};
 use crate::series::{Labels, NAME, Point, Series};
@@ -27,6 +29,8 @@ const LOAD_PER_REPLICA: f64 = 97.0;
 pub(super) enum Supplier {
     /// The target's pods, summed by the query.
     Pods,
+    /// The target's pods, whose mean has a target of type `value`.
+    Mean,
     /// The target's pods, read with `perPod`.
     PerPod,
     /// This many pods of another workload.
@@ -41,6 +45,8 @@ pub(super) enum Supplier {
 )]
 pub(super) struct Setup {
     pub supplier: Supplier,
+    /// Whether the load needs only two fifths of its last replica.
+    pub is_light: bool,
     pub scrape: SignedDuration,
     /// Whether the suppliers are scraped at different times.
     pub is_staggered: bool,
@@ -59,14 +65,21 @@ pub(super) struct Setup {
     pub replaced_every: Option<SignedDuration>,
     /// Whether a pod failed before the first evaluation, was replaced, and still has `up` 0.
     pub has_failed_pod: bool,
-    /// The time until a new pod is Ready. Until then it is not scraped, and the other pods serve its share.
+    /// The time until a new pod is Ready. Until then the other pods serve its share.
     pub startup: SignedDuration,
+    /// Whether a pod exports its series while it starts. Otherwise its scrapes fail, and its series begin with its first
+    /// request.
+    pub exports_while_starting: bool,
+    pub strategy: Strategy,
+    /// Whether a pod of a StatefulSet has the `instance` label of its predecessor, and so continues its series.
+    pub keeps_instance: bool,
 }
 
 impl Default for Setup {
     fn default() -> Self {
         Self {
             supplier: Supplier::Pods,
+            is_light: false,
             scrape: INTERVAL,
             is_staggered: false,
             window: SignedDuration::from_mins(5),
@@ -78,7 +91,28 @@ impl Default for Setup {
             replaced_every: None,
             has_failed_pod: false,
             startup: SignedDuration::ZERO,
+            exports_while_starting: false,
+            keeps_instance: false,
+            strategy: Strategy::Rolling {
+                surge: 25,
+                unavailable: 25,
+            },
         }
+    }
+}
+
+impl Setup {
+    /// Returns the default setup for a supplier. With `perPod`, the target is a StatefulSet.
+    pub(super) fn supplied_by(supplier: Supplier) -> Self {
+        let mut setup = Self {
+            supplier,
+            ..Self::default()
+        };
+        if supplier == Supplier::PerPod {
+            setup.strategy = Strategy::Stateful;
+            setup.keeps_instance = true;
+        }
+        setup
     }
 }
 
@@ -97,17 +131,12 @@ pub(super) enum Loss {
     Unready(u32),
     /// The pods stay Ready, and leave `up` or stop pushing.
     Unscraped(u32),
-}
-
-/// One pod that exports series.
-struct Pod {
-    name: String,
-    /// A number that no other pod has had.
-    serial: u32,
-    /// The second of the scrape interval in which the pod is scraped.
-    phase: i64,
-    counter: f64,
-    ready_at: SignedDuration,
+    /// The pods up to a serial number are scraped, but are not Ready. Each other pod takes over their load up to
+    /// `capacity`, in percent of a replica's usual load.
+    Outage {
+        up_to: u32,
+        capacity: u32,
+    },
 }
 
 /// A world with an operator, a workload and its series.
@@ -117,37 +146,42 @@ pub(super) struct Monitored {
     pub setup: Setup,
     world: World,
     operator: Operator,
+    /// The summary of the last evaluation.
+    pub summary: String,
+    /// The Ready pods that the last evaluation found.
+    pub ready_before: usize,
     now: SignedDuration,
     losses: Vec<(Loss, Range<SignedDuration>)>,
-    pods: Vec<Pod>,
-    serial: u32,
-    /// The highest serial number of the pods that the last deploy replaces.
-    outdated: u32,
+    pub workload: Workload,
     /// For each phase, the series of its last scrape.
     scraped: BTreeMap<i64, Vec<Labels>>,
     in_transit: VecDeque<(SignedDuration, Labels, Point)>,
+    /// The index of each series in the store.
+    stored: BTreeMap<Labels, usize>,
 }
 
 impl Monitored {
     /// Creates a world in which the target has had the needed replicas for `past`.
     pub(super) fn new(setup: &Setup, needed: u32, past: SignedDuration, is_checked: bool) -> Self {
         let mut world = World::new(&scenario(setup, is_checked));
-        world.is_deployment = setup.supplier != Supplier::PerPod;
+        world.is_deployment = setup.strategy != Strategy::Stateful;
         let mut monitored = Self {
             needed,
             setup: setup.clone(),
             operator: Operator::resume(Form::Uninterrupted, &world, Continuity::Unbroken, past),
             world,
+            summary: String::new(),
+            ready_before: 0,
             now: SignedDuration::ZERO,
             losses: Vec::new(),
-            pods: Vec::new(),
-            serial: 100,
-            outdated: 0,
+            workload: Workload::new(setup.strategy),
             scraped: BTreeMap::new(),
             in_transit: VecDeque::new(),
+            stored: BTreeMap::new(),
         };
         monitored.happen(TimelineEvent::Replicas(Replicas::new(needed)));
         monitored.pass(past);
+        monitored.workload.startup = setup.startup;
         monitored
     }
 
@@ -162,7 +196,11 @@ impl Monitored {
     pub(super) fn run(&mut self, length: SignedDuration) -> impl Iterator<Item = u32> {
         (0..length.as_secs() / INTERVAL.as_secs()).map(|_| {
             self.pass(INTERVAL);
-            self.operator.evaluate(&mut self.world, self.now).to.get()
+            let outcome = self.operator.evaluate(&mut self.world, self.now);
+            self.summary = outcome.summary.unwrap_or_default();
+            self.ready_before = self.workload.ready();
+            self.control_pods();
+            outcome.to.get()
         })
     }
 
@@ -172,58 +210,60 @@ impl Monitored {
         self.losses.push((loss, start..start + length));
     }
 
-    /// Starts a rolling update, unless one is in progress.
-    pub(super) fn deploy(&mut self) {
-        if self.updated_pods() == self.pods.len() {
-            self.outdated = self.serial;
-        }
-    }
-
     /// Evicts the oldest pods, as far as a disruption budget of `most_unready` pods allows. A pod stays until it has
     /// been scraped twice, because otherwise no rate shows its load.
     pub(super) fn evict(&mut self, most_unready: usize) {
-        let count = most_unready.saturating_sub(self.starting_pods());
-        let measured = self
-            .pods
-            .iter()
-            .filter(|pod| pod.ready_at + self.setup.scrape * 2 <= self.now);
-        self.pods.drain(..count.min(measured.count().saturating_sub(1)));
-        self.match_replicas();
-    }
-
-    /// Returns the default `maxUnavailable` of a Deployment, but at least one pod.
-    pub(super) fn quarter(&self) -> usize {
-        (self.pods.len() / 4).max(1)
+        self.workload.evict(most_unready, self.now - self.setup.scrape * 2);
     }
 
     pub(super) fn warns(&self) -> bool {
         self.operator.warns
     }
 
-    pub(super) fn starting_pods(&self) -> usize {
-        self.pods.iter().filter(|pod| self.now < pod.ready_at).count()
+    pub(super) fn replicas(&self) -> u32 {
+        self.world.target.replicas.get()
     }
 
-    fn updated_pods(&self) -> usize {
-        self.pods.iter().filter(|pod| pod.serial > self.outdated).count()
-    }
-
-    /// Replaces the next outdated pods, and reports the rollout and the Ready pods.
+    /// Runs the controller and the readiness probes.
     fn control_pods(&mut self) {
-        let outdated = self.pods.len() - self.updated_pods();
-        if outdated > 0 {
-            self.evict(self.quarter().min(outdated + self.starting_pods()));
-        }
-        let count = |pods: usize| Replicas::new(u32::try_from(pods).unwrap());
-        let (updated, replicas) = (count(self.updated_pods()), count(self.pods.len()));
-        let rollout = RolloutSeen::Updating {
-            updated,
-            replicas,
-            until: None,
+        let replicas = match self.setup.supplier {
+            Supplier::Pods | Supplier::Mean | Supplier::PerPod => self.replicas(),
+            Supplier::Exporters(count) => count,
         };
-        self.happen(TimelineEvent::Rollout((updated < replicas).then_some(rollout)));
-        let ready = count(self.pods.len() - self.starting_pods());
-        self.happen(TimelineEvent::Ready(Readiness::Fixed(ready)));
+        let (loss, now) = (self.loss(), self.now);
+        // A pod that becomes Ready lets the controller continue at once.
+        for _ in 0..2 {
+            self.workload.control(replicas as usize, now);
+            for (index, pod) in (0..).zip(&mut self.workload.pods) {
+                let fails = match loss {
+                    Some(Loss::CrashLoop(count) | Loss::Unready(count)) => index < count,
+                    Some(Loss::Outage { up_to, .. }) => pod.serial <= up_to,
+                    _ => false,
+                };
+                pod.ready_since = (pod.has_started(now) && !fails).then(|| pod.ready_since.unwrap_or(now));
+            }
+        }
+    }
+
+    /// Shows the rollout and the pods to the operator.
+    fn report_pods(&mut self) {
+        let workload = &self.workload;
+        let count = |pods: usize| Replicas::new(u32::try_from(pods).unwrap());
+        let rollout = RolloutSeen::Updating {
+            updated: count(workload.updated()),
+            replicas: self.world.target.replicas,
+            until: workload.deadline(),
+        };
+        let is_rolling = workload.outdated() > 0;
+        let ready = Readiness::Fixed(count(workload.ready()));
+        self.happen(TimelineEvent::Rollout(is_rolling.then_some(rollout)));
+        self.happen(TimelineEvent::Ready(ready));
+        self.world.target.template = self.workload.template;
+        self.world.target.replaced = self.workload.serial;
+        self.world.target.has_old_replica_set = is_rolling && self.world.is_deployment;
+        let pods = self.workload.pods.iter();
+        let pods = pods.map(|pod| (pod.ordinal, pod.starts.map(|_| pod.created), pod.ready_since));
+        self.world.target.pods = Pods::with_readiness(pods);
     }
 
     fn current_losses(&self) -> impl Iterator<Item = Loss> {
@@ -232,7 +272,7 @@ impl Monitored {
     }
 
     /// Returns the current loss of samples, if any.
-    fn loss(&self) -> Option<Loss> {
+    pub(super) fn loss(&self) -> Option<Loss> {
         self.current_losses()
             .find(|loss| !matches!(loss, Loss::QueryFails | Loss::QueryWarns))
     }
@@ -245,18 +285,13 @@ impl Monitored {
             _ => Answers::Well,
         };
         self.happen(TimelineEvent::Source { answers, metric: None });
-        self.happen(TimelineEvent::Ready(match loss {
-            Some(Loss::CrashLoop(count) | Loss::Unready(count)) => {
-                Readiness::Fixed(Replicas::new(self.world.target.replicas.get().saturating_sub(count)))
-            }
-            _ => Readiness::After(SignedDuration::ZERO),
-        }));
         if loss == Some(Loss::StoreLosesItsPast) && self.losses.iter().any(|(_, period)| period.start == self.now) {
             self.world.series.clear();
+            self.stored.clear();
         }
     }
 
-    pub(super) fn happen(&mut self, happening: TimelineEvent) {
+    fn happen(&mut self, happening: TimelineEvent) {
         let time = self.now;
         self.world.happen(&Event {
             line: 0,
@@ -270,12 +305,12 @@ impl Monitored {
         self.now += TICK;
         self.apply_loss();
         let is_due = |every: SignedDuration| self.now.as_secs() % every.as_secs() == 0;
-        if self.setup.replaced_every.is_some_and(is_due) && self.pods.len() > 1 {
-            self.pods.remove(0);
+        if self.setup.replaced_every.is_some_and(is_due) && self.workload.pods.len() > 1 {
+            self.workload.replace_oldest();
         }
-        self.match_replicas();
-        if !self.setup.startup.is_zero() {
-            self.control_pods();
+        self.control_pods();
+        if !matches!(self.setup.supplier, Supplier::Exporters(_)) {
+            self.report_pods();
         }
         self.scrape(self.now - SignedDuration::from_secs(4));
         let arrived = self
@@ -283,40 +318,13 @@ impl Monitored {
             .partition_point(|(at, ..)| *at + self.setup.delay <= self.now);
         let store = &mut self.world.series;
         for (at, labels, point) in self.in_transit.drain(..arrived) {
-            match store.iter_mut().rfind(|series| series.labels == labels) {
-                Some(series) => series.points.push((at, point)),
-                None => store.push(Series {
-                    labels,
-                    points: vec![(at, point)],
-                }),
+            if let Some(index) = self.stored.get(&labels) {
+                store[*index].points.push((at, point));
+            } else {
+                self.stored.insert(labels.clone(), store.len());
+                let points = vec![(at, point)];
+                store.push(Series { labels, points });
             }
-        }
-    }
-
-    fn match_replicas(&mut self) {
-        let count = match self.setup.supplier {
-            Supplier::Pods | Supplier::PerPod => self.world.target.replicas.get(),
-            Supplier::Exporters(count) => count,
-        };
-        self.pods.truncate(count as usize);
-        for ordinal in self.pods.len()..count as usize {
-            self.serial += 1;
-            let name = match self.setup.supplier {
-                Supplier::Pods => format!("web-{}", self.serial),
-                Supplier::PerPod => format!("web-{ordinal}"),
-                Supplier::Exporters(_) => format!("exporter-{}", self.serial),
-            };
-            // A pod of a StatefulSet continues the series of its predecessor.
-            let is_stable = self.setup.supplier == Supplier::PerPod;
-            let serial = if is_stable { 0 } else { self.serial };
-            let shift = if self.setup.is_staggered { self.serial * 5 } else { 0 };
-            self.pods.push(Pod {
-                phase: i64::from(shift) * TICK.as_secs() % self.setup.scrape.as_secs(),
-                name,
-                serial,
-                counter: 0.0,
-                ready_at: self.now + self.setup.startup,
-            });
         }
     }
 
@@ -343,55 +351,78 @@ impl Monitored {
 
     /// Counts one tick of load, and returns the samples of the pods that are scraped in this phase.
     fn samples(&mut self, phase: i64) -> Vec<(Labels, f64)> {
-        let loss = self.loss();
-        let setup = &self.setup;
-        let busy = setup
-            .busy_pods
-            .unwrap_or(usize::MAX)
-            .min(self.pods.len() - self.starting_pods());
-        let share = f64::from(self.needed) * LOAD_PER_REPLICA / f64::from(u32::try_from(busy).unwrap());
+        let (loss, setup, now) = (self.loss(), &self.setup, self.now);
+        let pods = &mut self.workload.pods;
+        let serves = |pod: &Pod| match loss {
+            Some(Loss::Outage { .. }) => pod.is_ready(),
+            _ => pod.has_started(now),
+        };
+        let exports = |pod: &Pod| pod.has_started(now) || setup.exports_while_starting && pod.starts.is_some();
+        let count = |pods: usize| f64::from(u32::try_from(pods.max(1)).unwrap());
+        let busy = setup.busy_pods.unwrap_or(usize::MAX);
+        let serving = pods.iter().filter(|pod| serves(pod)).count();
+        let needed = f64::from(self.needed);
+        let load = if setup.is_light {
+            needed * 100.0 - 60.0
+        } else {
+            needed * LOAD_PER_REPLICA
+        };
+        let mut share = load / count(busy.min(serving));
+        if let Some(Loss::Outage { capacity, .. }) = loss {
+            share = share.min(LOAD_PER_REPLICA * f64::from(capacity) / 100.0);
+        }
+        // The scenarios' queries cannot take a mean, so each pod exports its part of it.
+        if setup.supplier == Supplier::Mean {
+            share /= count(pods.iter().filter(|pod| exports(pod)).count());
+        }
         let mut samples = Vec::new();
-        let started = self.pods.iter_mut().filter(|pod| self.now >= pod.ready_at);
-        for (index, pod) in (0..).zip(started) {
-            let mut share = share;
+        for (index, pod) in (0..).zip(pods) {
+            let mut share = if serves(pod) { share } else { 0.0 };
             match loss {
                 Some(Loss::CrashLoop(count)) if index < count => pod.counter = 0.0,
                 Some(Loss::Unready(count)) if index < count => share = 0.0,
                 _ => pod.counter += share * TICK.as_secs_f64(),
             }
-            if pod.phase != phase {
+            let shift = if setup.is_staggered { pod.ordinal * 5 } else { 0 };
+            if i64::from(shift) * TICK.as_secs() % setup.scrape.as_secs() != phase || pod.starts.is_none() {
                 continue;
             }
-            let labels = |name, key| labels(name, &pod.name, pod.serial, key);
-            match loss {
-                Some(Loss::Unscraped(count)) if index < count => continue,
-                Some(Loss::Down(count) | Loss::CrashLoop(count)) if index < count => {
-                    samples.push((labels("up", None), 0.0));
-                    continue;
-                }
-                _ => samples.push((labels("up", None), 1.0)),
+            let job = match setup.supplier {
+                Supplier::Pods | Supplier::Mean | Supplier::PerPod => "web",
+                Supplier::Exporters(_) => "exporter",
+            };
+            let address = if setup.keeps_instance { 0 } else { pod.serial };
+            let labels = |name, key| labels(name, job, (pod.ordinal, address), key);
+            let is_down = matches!(loss, Some(Loss::Down(count) | Loss::CrashLoop(count)) if index < count);
+            if matches!(loss, Some(Loss::Unscraped(count)) if index < count) {
+                continue;
+            }
+            let is_up = exports(pod) && !is_down;
+            samples.push((labels("up", None), f64::from(is_up)));
+            if !is_up {
+                continue;
+            }
+            if setup.has_rare_series && now.as_mins() % 4 == 0 {
+                samples.push((labels("load", Some("rare")), 0.0));
             }
             if (index as usize) < busy {
                 samples.push((labels("load", None), setup.range.map_or(share, |_| pod.counter)));
             } else {
                 pod.counter = 0.0;
             }
-            if setup.has_rare_series && self.now.as_mins() % 4 == 0 {
-                samples.push((labels("load", Some("rare")), 0.0));
-            }
         }
         if setup.has_failed_pod && phase == 0 {
             let is_alive = self.now < SignedDuration::from_mins(20);
-            samples.push((labels("up", "web-99", 99, None), f64::from(is_alive)));
-            samples.extend(is_alive.then(|| (labels("load", "web-99", 99, None), 0.0)));
+            samples.push((labels("up", "web", (99, 99), None), f64::from(is_alive)));
+            samples.extend(is_alive.then(|| (labels("load", "web", (99, 99), None), 0.0)));
         }
         samples
     }
 }
 
-fn labels(name: &str, pod: &str, serial: u32, key: Option<&str>) -> Labels {
-    let job = pod.split('-').next().unwrap();
-    let instance = format!("{pod}.{serial}");
+fn labels(name: &str, job: &str, (ordinal, address): (u32, u32), key: Option<&str>) -> Labels {
+    let pod = &format!("{job}-{ordinal}");
+    let instance = format!("{pod}.{address}");
     let labels = [
         (NAME, name),
         ("job", job),
@@ -412,12 +443,17 @@ fn scenario(setup: &Setup, is_checked: bool) -> Scenario {
         .map_or("load".to_owned(), |range| format!("rate(load[{}s])", range.as_secs()));
     let query = match setup.supplier {
         Supplier::PerPod => format!("{series} perPod"),
-        Supplier::Pods | Supplier::Exporters(_) => format!("sum({series})"),
+        Supplier::Pods | Supplier::Mean | Supplier::Exporters(_) => format!("sum({series})"),
+    };
+    let kind = if setup.supplier == Supplier::Mean {
+        "value"
+    } else {
+        "averageValue"
     };
     let checks = if is_checked { "Enabled" } else { "Disabled" };
     let window = setup.window.as_secs();
     let text = format!(
-        "scenario generated\npolicy\n bounds 1 20\n metric load averageValue 100 of {query} dataChecks {checks}\n \
+        "scenario generated\npolicy\n bounds 1 40\n metric load {kind} 100 of {query} dataChecks {checks}\n \
          scaleDown window {window}s\nevent 0s replicas 1\nat 0s 1 because missing"
     );
     crate::parse(&text).unwrap().remove(0)

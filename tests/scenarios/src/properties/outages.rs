@@ -1,21 +1,19 @@
 //! Ordinary outages of ten pods with the README's query: they cause no scale-down, and delay a real one only by a
 //! bounded time (R2, R10, R14).
 
-use autoscaler_core::Replicas;
+use rstest::rstest;
 
 use super::monitored::Loss::{self, CrashLoop, Down, QueryFails, Unready, Unscraped};
 use super::monitored::{INTERVAL, Monitored, Setup, Supplier};
 use super::{minutes, seconds};
-use crate::scenario::{RolloutSeen, TimelineEvent};
 
 /// Returns a world whose window has only steady recommendations.
 fn ten_pods(supplier: Supplier, window: i64, is_staggered: bool) -> Monitored {
     let setup = Setup {
-        supplier,
         is_staggered,
         window: seconds(window),
         range: Some(minutes(2)),
-        ..Setup::default()
+        ..Setup::supplied_by(supplier)
     };
     let mut world = Monitored::new(&setup, 10, minutes(15), true);
     world.run(minutes(6)).for_each(drop);
@@ -121,12 +119,11 @@ fn r10_fading_rates_of_unscraped_pods_cause_no_scale_down() {
 fn r10_late_or_stalled_samples_cause_no_second_scale_down() {
     for (delay, stall) in [(60, 0), (0, 120)] {
         let setup = Setup {
-            supplier: Supplier::PerPod,
             window: seconds(20),
             scrape: seconds(5),
             range: Some(minutes(2)),
             delay: seconds(delay),
-            ..Setup::default()
+            ..Setup::supplied_by(Supplier::PerPod)
         };
         let mut world = Monitored::new(&setup, 14, minutes(15), true);
         world.needed = 6;
@@ -195,16 +192,9 @@ fn r2_fall_scales_down_although_one_pod_is_unready_for_good() {
 #[test]
 fn r2_fall_scales_down_after_a_rollout_with_unavailable_pods() {
     follows_a_fall(Supplier::Pods, 0, |world| {
-        world.happen(TimelineEvent::Rollout(Some(RolloutSeen::Updating {
-            updated: Replicas::new(2),
-            replicas: Replicas::new(10),
-            until: None,
-        })));
-        world.setup.replaced_every = Some(INTERVAL);
-        world.lose(Unready(2), seconds(0), seconds(150));
+        world.workload.startup = seconds(50);
+        world.workload.deploy(false);
         world.run(seconds(150)).for_each(drop);
-        world.setup.replaced_every = None;
-        world.happen(TimelineEvent::Rollout(None));
     });
 }
 
@@ -226,7 +216,7 @@ fn r2_unready_pods_do_not_delay_a_scale_up() {
 #[test]
 fn r2_outage_warns_within_three_minutes() {
     for supplier in [Supplier::Pods, Supplier::Exporters(3)] {
-        for loss in [Unready(10), Unready(3), CrashLoop(8), Down(2), Unscraped(5)] {
+        for loss in [Unready(10), Unready(6), CrashLoop(8), Down(2), Unscraped(5)] {
             // Only a failed scrape shows that an exporter is lost.
             if supplier != Supplier::Pods && loss != Down(2) {
                 continue;
@@ -239,6 +229,42 @@ fn r2_outage_warns_within_three_minutes() {
             assert!(world.warns(), "{supplier:?} {loss:?}");
         }
     }
+}
+
+/// A pod may need until the progress deadline to start, so a few unready ones are not a fault before.
+#[test]
+fn r2_few_unready_pods_warn_after_the_progress_deadline() {
+    for loss in [Unready(3), CrashLoop(3)] {
+        let mut world = ten_pods(Supplier::Pods, 300, true);
+        world.lose(loss, seconds(0), minutes(20));
+        assert_eq!(world.run(minutes(10)).min(), Some(10));
+        assert!(!world.warns(), "{loss:?}");
+        assert_eq!(world.run(seconds(30)).min(), Some(10));
+        assert!(world.warns(), "{loss:?}");
+    }
+}
+
+/// The price of the lock, as R2 states it: twelve pods, whose load falls to that of four.
+#[rstest]
+#[case::six_stay_unready(6, (3_600, 0), 4, false)]
+#[case::seven_stay_unready(7, (3_600, 0), 12, true)]
+#[case::two_flap(2, (30, 30), 4, false)]
+#[case::seven_flap(7, (30, 30), 12, true)]
+fn r2_pods_that_flap_or_stay_unready_keep_all_replicas_only_if_they_are_most(
+    #[case] unready: usize,
+    #[case] (length, pause): (i64, i64),
+    #[case] replicas: u32,
+    #[case] warns: bool,
+) {
+    let mut world = Monitored::new(&ten_pods(Supplier::Pods, 300, true).setup, 12, minutes(15), true);
+    world.run(minutes(6)).for_each(drop);
+    world.needed = 4;
+    let up_to = world.workload.pods[unready - 1].serial;
+    for begins in (0..3_600).step_by(usize::try_from(length + pause).unwrap()) {
+        world.lose(Loss::Outage { up_to, capacity: 150 }, seconds(begins), seconds(length));
+    }
+    let last = world.run(minutes(30)).last().unwrap();
+    assert_eq!((last, world.warns()), (replicas, warns));
 }
 
 /// Each restart resumes the pods' series, so the range is never full.

@@ -1,112 +1,89 @@
-//! Deploys and evictions at any frequency, while the Ready pods serve the whole load: they cause no Warning, and hardly
-//! delay a scale-down (R2, R14).
+//! Generates days of deploys, evictions, outages and restarts of Prometheus (R2, R8, R10, R14, R18).
 
-use jiff::SignedDuration;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 use rstest::rstest;
 
-use super::monitored::{INTERVAL, Monitored, Setup};
+use super::day::{Day, Fault, Record, afterwards};
+use super::monitored::{Monitored, Setup, Supplier};
+use super::workload::Strategy::{Recreate, Rolling, Stateful};
 use super::{WINDOW, minutes, seconds};
 
-/// The deploys and evictions of a day. Periods are in evaluations.
-#[derive(Debug, Clone, Copy)]
-struct Routine {
-    deploy_every: Option<i32>,
-    evict_every: Option<i32>,
-    /// Whether the disruption budget allows a quarter of the pods to be away, or only one.
-    evicts_a_quarter: bool,
-    /// The evaluation at which the load falls.
-    falls_at: i32,
+fn fault() -> impl Strategy<Value = Fault> {
+    let depth = prop_oneof![1..=100_u32, Just(100)];
+    let timing = prop_oneof![(1..=40, Just(0), Just(1)), (2..=7, 1..=3, 2..=5)];
+    let outage = (depth, select(vec![40, 150]), timing);
+    prop_oneof![
+        1 => Just(Fault::StuckRollout),
+        1 => (2..=12).prop_map(Fault::PrometheusRestarts),
+        3 => outage.prop_map(|(percent, capacity, (length, pause, rounds))| Fault::Outage {
+            percent,
+            capacity,
+            length,
+            pause,
+            rounds,
+        }),
+    ]
 }
 
-fn routine() -> impl Strategy<Value = Routine> {
-    let evictions = prop_oneof![1..=4, 5..=40];
-    (option::of(8..=60), option::of(evictions), any::<bool>(), 0..60).prop_map(
-        |(deploy_every, evict_every, evicts_a_quarter, falls_at)| Routine {
-            deploy_every,
-            evict_every,
-            evicts_a_quarter,
-            falls_at,
-        },
-    )
+prop_compose! {
+    fn day()(
+        before in prop_oneof![1..=6_u32, 1..=30_u32],
+        percent in prop_oneof![2 => Just(100), 4 => 10..100_u32, 1 => 115..=150_u32],
+        (changes_at, work_at, fault_at) in (0..40, 0..30, 0..40),
+        deploy_every in option::of(8..=60),
+        evict_every in option::of(prop_oneof![1..=4, 5..=40]),
+        evicts_a_quarter: bool,
+        fault in option::of(fault()),
+    ) -> Day {
+        let needed = (before * percent).div_ceil(100).min(30);
+        Day { before, needed, changes_at, work_at, deploy_every, evict_every, evicts_a_quarter, fault, fault_at }
+    }
 }
 
-fn setup() -> impl Strategy<Value = Setup> {
-    // The scrape interval and the range of the rate, in seconds.
-    let timings = select(vec![
-        (15, None),
-        (15, Some(60)),
-        (15, Some(120)),
-        (15, Some(300)),
-        (30, Some(120)),
-    ]);
-    (timings, select(vec![minutes(1), WINDOW]), select(vec![10, 20])).prop_map(|((scrape, range), window, startup)| {
+prop_compose! {
+    fn setup()(
+        supplier in select(vec![Supplier::Pods, Supplier::Pods, Supplier::Mean, Supplier::PerPod]),
+        // The scrape interval and the range of the rate, in seconds.
+        (scrape, range) in select(vec![
+            (15, None),
+            (60, None),
+            (15, Some(60)),
+            (15, Some(120)),
+            (15, Some(300)),
+            (30, Some(120)),
+            (60, Some(240)),
+        ]),
+        window in select(vec![minutes(1), WINDOW]),
+        startup in prop_oneof![1..=6_i64, 1..=96_i64],
+        [is_light, exports_while_starting, keeps_instance] in any::<[bool; 3]>(),
+        strategy in select(vec![
+            Rolling { surge: 25, unavailable: 25 },
+            Rolling { surge: 25, unavailable: 0 },
+            Rolling { surge: 100, unavailable: 0 },
+            Rolling { surge: 0, unavailable: 25 },
+            Recreate,
+            Stateful,
+        ]),
+    ) -> Setup {
         Setup {
+            supplier,
+            is_light,
             scrape: seconds(scrape),
-            range: range.map(seconds),
+            // A mean lags behind each change of the replicas, so it needs a cooldown if it has a range, and a window
+            // longer than a scrape interval (R8).
+            range: range.filter(|_| supplier != Supplier::Mean).map(seconds),
             is_staggered: true,
-            window,
-            startup: seconds(startup),
+            window: if supplier == Supplier::Mean && scrape == 60 { WINDOW } else { window },
+            startup: seconds(startup * 5),
+            exports_while_starting,
+            strategy,
+            // The scenarios' queries cannot sum the old and the new series of one pod.
+            keeps_instance: strategy == Stateful && (keeps_instance || supplier == Supplier::PerPod),
             ..Setup::default()
         }
-    })
-}
-
-/// Returns the time from the fall until the scale-down is due: the range, the window with its tenth, one lookback, and
-/// the scrapes and evaluations that show them.
-fn due(setup: &Setup) -> SignedDuration {
-    setup.range.unwrap_or_default() + setup.window * 11 / 10 + look_back(setup) + setup.scrape * 2 + INTERVAL * 2
-}
-
-fn look_back(setup: &Setup) -> SignedDuration {
-    setup.range.unwrap_or_default().max(minutes(2))
-}
-
-/// The outcome of a day, when the scale-down is due.
-#[derive(Debug)]
-struct Day {
-    lowest: u32,
-    has_warned: bool,
-    /// Whether up to a quarter of the pods were away at a time within the last lookback.
-    had_quarter_away: bool,
-}
-
-/// Runs a day on which the load falls to that of `needed` replicas.
-fn run(setup: &Setup, routine: Routine, before: u32, needed: u32) -> Day {
-    let mut world = Monitored::new(setup, before, minutes(20), true);
-    world.run(minutes(6)).for_each(drop);
-    let end = routine.falls_at + i32::try_from(due(setup).as_secs() / INTERVAL.as_secs()).unwrap();
-    let (mut lowest, mut has_warned, mut had_quarter_away) = (before, false, false);
-    for evaluation in 0..=end {
-        let is_due = |every: Option<i32>| every.is_some_and(|every| evaluation % every == 0);
-        if evaluation == routine.falls_at {
-            world.needed = needed;
-        }
-        if is_due(routine.deploy_every) {
-            world.deploy();
-        }
-        if is_due(routine.evict_every) {
-            world.evict(if routine.evicts_a_quarter { world.quarter() } else { 1 });
-        }
-        let is_recent = INTERVAL * (end - evaluation) <= look_back(setup) + setup.scrape + INTERVAL * 2;
-        let has_evicted_a_quarter = routine.evicts_a_quarter && is_due(routine.evict_every);
-        had_quarter_away |= is_recent && (has_evicted_a_quarter || world.starting_pods() > 1);
-        lowest = world.run(INTERVAL).fold(lowest, Ord::min);
-        has_warned |= world.warns();
     }
-    Day {
-        lowest,
-        has_warned,
-        had_quarter_away,
-    }
-}
-
-/// Returns whether the lock for unready replicas may still apply. It does if a quarter of the pods were just away, and
-/// the others are about as many as the load needs. R2 states that limit.
-fn may_stay_locked(day: &Day, needed: u32) -> bool {
-    day.had_quarter_away && day.lowest - day.lowest / 4 <= needed + 1
 }
 
 proptest! {
@@ -114,18 +91,54 @@ proptest! {
 
     #[test]
     #[ignore = "slow: make test-extended"]
+    fn r2_r8_r10_r18_day_keeps_the_needed_pods_warns_only_of_faults_and_scales_down_in_time(setup in setup(), day in day()) {
+        // R8 states that limit: between rollouts that follow each other, a mean still has the zeros of starting pods.
+        let deploy_every = day.deploy_every.map(|every| if setup.supplier == Supplier::Mean { i32::MAX } else { every });
+        Record::new(&setup, Day { deploy_every, ..day }).check().map_err(TestCaseError::fail)?;
+    }
+
+    /// However often pods that start quickly are replaced, a scale-down comes at most one lookback late.
+    #[test]
+    #[ignore = "slow: make test-extended"]
     fn r2_r14_deploys_and_evictions_cause_no_warning_and_delay_a_scale_down_by_at_most_one_lookback(
-        setup in setup(),
-        routine in routine(),
+        (scrape, range) in select(vec![(15, None), (15, Some(60)), (15, Some(120)), (15, Some(300)), (30, Some(120))]),
+        window in select(vec![minutes(1), WINDOW]),
+        startup in select(vec![10, 20]),
         (before, needed) in select(vec![(12, 3), (12, 4), (12, 7), (12, 10), (8, 3), (8, 7), (5, 3), (20, 5)]),
+        day in day(),
     ) {
-        let day = run(&setup, routine, before, needed);
-        prop_assert!(!day.has_warned);
-        prop_assert!(day.lowest <= needed + 1 || may_stay_locked(&day, needed), "{day:?}");
+        let setup = Setup { scrape: seconds(scrape), range: range.map(seconds), window, ..readme(startup) };
+        let record = Record::new(&setup, Day { before, needed, fault: None, ..day });
+        prop_assert!(!record.has_warned());
+        let lowest = record.lowest_when_due();
+        // R2 states that limit: while most pods are new, a rate may lack up to half of the load.
+        let is_nonstop = day.evict_every.is_some_and(|every| every <= 4) && range.is_some();
+        let is_always_new = day.deploy_every.is_some_and(|every| every <= afterwards(&setup)) && range.is_some();
+        let most = if is_nonstop || is_always_new { 2 * needed } else { needed + 1 };
+        prop_assert!(lowest <= most || record.may_stay_locked(), "{lowest}");
     }
 }
 
-/// Twelve pods with the README's query, whose load falls to that of four.
+/// Returns the setup of the README's query, with pods that start in `startup` seconds.
+fn readme(startup: i64) -> Setup {
+    Setup {
+        range: Some(minutes(2)),
+        is_staggered: true,
+        startup: seconds(startup),
+        ..Setup::default()
+    }
+}
+
+/// Returns a day without events on which the load changes after 30 seconds.
+fn change(before: u32, needed: u32) -> Day {
+    Day {
+        before,
+        needed,
+        changes_at: 2,
+        ..Day::default()
+    }
+}
+
 #[rstest]
 #[case::deploy_every_five_minutes(Some(20), None, 4)]
 #[case::three_pods_evicted_every_five_minutes(None, Some(20), 4)]
@@ -135,20 +148,16 @@ fn r2_fall_scales_down_without_a_warning_on_an_ordinary_day(
     #[case] evict_every: Option<i32>,
     #[case] most: u32,
 ) {
-    let setup = Setup {
-        range: Some(minutes(2)),
-        is_staggered: true,
-        startup: seconds(20),
-        ..Setup::default()
-    };
-    let routine = Routine {
+    let day = Day {
         deploy_every,
         evict_every,
         evicts_a_quarter: true,
-        falls_at: 2,
+        ..change(12, 4)
     };
-    let day = run(&setup, routine, 12, 4);
-    assert!((4..=most).contains(&day.lowest) && !day.has_warned, "{day:?}");
+    let setup = readme(20);
+    let record = Record::new(&setup, day);
+    let lowest = record.lowest_when_due();
+    assert!((4..=most).contains(&lowest) && !record.has_warned(), "{lowest}");
 }
 
 /// No single series fills a range after a rolling update, but the old and the new ones do together.
@@ -156,14 +165,12 @@ fn r2_fall_scales_down_without_a_warning_on_an_ordinary_day(
 fn r2_rolling_update_does_not_make_a_long_range_look_empty() {
     let setup = Setup {
         range: Some(minutes(15)),
-        is_staggered: true,
-        startup: seconds(20),
-        ..Setup::default()
+        ..readme(20)
     };
     let mut world = Monitored::new(&setup, 12, minutes(25), true);
     world.needed = 4;
     world.pass(minutes(15));
-    world.deploy();
+    world.workload.deploy(false);
     assert_eq!(world.run(minutes(6)).last(), Some(4));
 }
 
@@ -172,16 +179,69 @@ fn r2_first_requests_of_new_pods_cause_no_scale_down_below_the_need() {
     let setup = Setup {
         range: Some(minutes(1)),
         window: minutes(1),
-        is_staggered: true,
-        startup: seconds(10),
-        ..Setup::default()
+        ..readme(10)
     };
-    let routine = Routine {
+    let day = Day {
         deploy_every: Some(18),
-        evict_every: None,
-        evicts_a_quarter: false,
-        falls_at: 31,
+        changes_at: 31,
+        ..change(20, 12)
     };
-    let day = run(&setup, routine, 20, 12);
-    assert_eq!((day.lowest, day.has_warned), (12, false));
+    let record = Record::new(&setup, day);
+    assert_eq!((record.lowest_when_due(), record.has_warned()), (12, false));
+}
+
+const fn outage(percent: u32, capacity: u32, (length, pause, rounds): (i32, i32, i32)) -> Fault {
+    Fault::Outage {
+        percent,
+        capacity,
+        length,
+        pause,
+        rounds,
+    }
+}
+
+fn short_window(scrape: i64) -> Setup {
+    Setup {
+        scrape: seconds(scrape),
+        window: minutes(1),
+        strategy: Rolling {
+            surge: 25,
+            unavailable: 0,
+        },
+        ..readme(10)
+    }
+}
+
+fn mean(startup: i64) -> Setup {
+    Setup {
+        supplier: Supplier::Mean,
+        range: None,
+        exports_while_starting: true,
+        ..readme(startup)
+    }
+}
+
+fn per_pod() -> Setup {
+    Setup {
+        supplier: Supplier::PerPod,
+        window: WINDOW,
+        ..short_window(15)
+    }
+}
+
+/// Days that the generator finds only now and then.
+#[rstest]
+#[case::ready_pods_are_slow(readme(20), Day { fault: Some(outage(70, 40, (36, 0, 1))), ..change(10, 10) })]
+#[case::outage_comes_and_goes(readme(20), Day { fault: Some(outage(100, 150, (6, 2, 4))), ..change(10, 10) })]
+#[case::outage_of_a_mean(mean(20), Day { fault: Some(outage(100, 150, (33, 0, 1))), ..change(8, 8) })]
+#[case::outage_with_per_pod(per_pod(), Day { fault: Some(outage(100, 150, (12, 0, 1))), ..change(8, 8) })]
+#[case::slow_deploy(readme(200), Day { deploy_every: Some(60), ..change(8, 6) })]
+#[case::slow_drain(readme(150), Day { evict_every: Some(1), ..change(4, 3) })]
+#[case::start_outlasts_the_window(Setup { is_light: true, ..mean(420) }, change(2, 3))]
+#[case::stuck_rollout(readme(20), Day { fault: Some(Fault::StuckRollout), ..change(12, 7) })]
+#[case::surge_with_per_pod(per_pod(), Day { work_at: 26, deploy_every: Some(60), ..change(8, 3) })]
+#[case::deploy_with_a_short_window(short_window(30), Day { deploy_every: Some(60), ..change(20, 20) })]
+#[case::prometheus_restarts(short_window(30), Day { fault: Some(Fault::PrometheusRestarts(3)), ..change(20, 20) })]
+fn r2_day_keeps_the_needed_pods_and_warns_only_of_faults(#[case] setup: Setup, #[case] day: Day) {
+    Record::new(&setup, day).check().unwrap();
 }

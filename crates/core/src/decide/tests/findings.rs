@@ -182,9 +182,7 @@ fn r2_summary_explains_the_estimate_for_unscraped_pods() {
     for word in ["load", "6", "3", "2", "33.333", "100", "1"] {
         assert!(words.contains(&word), "{word}: {summary}");
     }
-    for part in [explain::time(at(0)).as_str(), "up is 1"] {
-        assert!(summary.contains(part), "{part}: {summary}");
-    }
+    assert!(summary.contains("up is 1"), "{summary}");
 }
 
 #[test]
@@ -241,6 +239,8 @@ fn r2_check_that_only_waits_is_not_a_fault_and_advises_no_setting() {
         (Cause::ChangingPods { count }, false, [false; 5]),
         (Cause::UnreadyReplicas { count }, false, [false; 5]),
         (Cause::StuckReplicas { count }, false, [true; 5]),
+        (Cause::MostlyUnready { is_outage: false }, false, [false; 5]),
+        (Cause::MostlyUnready { is_outage: true }, false, [true; 5]),
         (Cause::StaleSamples { selector: selector() }, true, [true; 5]),
     ] {
         let decisions = while_found(&cause, is_hold, [0, 105, 120, 1_800, 3_600]);
@@ -250,8 +250,28 @@ fn r2_check_that_only_waits_is_not_a_fault_and_advises_no_setting() {
             "{cause:?}"
         );
         let advises = explain::summary(&decisions[4]).contains("dataChecks");
-        assert_eq!(advises, matches!(cause, Cause::StuckReplicas { .. }), "{cause:?}");
+        assert_eq!(advises, cause.is_stuck(), "{cause:?}");
     }
+}
+
+#[test]
+fn r2_normal_finding_does_not_hide_a_fault() {
+    let changing = Cause::ChangingPods {
+        count: Replicas::new(1),
+    };
+    let has_fault = |other: Cause| {
+        let reading = Reading::Partial {
+            value: Quantity::from_units(100),
+            cause: changing.to_partial(Replicas::new(6)),
+        };
+        let details = Details {
+            findings: vec![Finding::new("load", changing.clone()), Finding::new("load", other)],
+            ..Details::default()
+        };
+        decide_with(&policy(), &observe(6, reading), &details, &settled(6), at(0)).has_data_fault()
+    };
+    assert!(has_fault(Cause::ProbeFailed(Failure::of(FailureClass::Timeout))));
+    assert!(!has_fault(Cause::DefaultResult));
 }
 
 #[test]

@@ -97,6 +97,9 @@ fn each_data_check_has_its_own_message() {
         Cause::StuckReplicas { count },
         Cause::ChangingPods { count },
         Cause::NewPods { percent: 12 },
+        Cause::MostlyUnready { is_outage: false },
+        Cause::MostlyUnready { is_outage: true },
+        Cause::UnfinishedRollout { unready: count },
         Cause::FadingRates {
             selector: selector(),
             pods: ["web-0", "web-1"].map(str::to_owned).into(),

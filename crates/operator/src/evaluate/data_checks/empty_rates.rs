@@ -1,6 +1,6 @@
 //! Checks whether a rate lacks samples, for the results that no other probe examines (R41).
 //!
-//! Such a rate makes its query return nothing, NaN or a default value. A healthy, idle workload can have the same result
+//! Such a rate makes its query return nothing, NaN or a default value, or leave out some pods. A healthy, idle workload can have the same result
 //! for days, so each result is checked when it appears, and again only if it matters.
 
 use autoscaler_core::queue::{self, QueuePart};
@@ -41,6 +41,7 @@ pub(crate) fn find_due(decided: &Decided, checked: &mut Vec<CheckedResult>) -> V
             query: metric.query.shared_text(),
             kind: match reading.value() {
                 None => ResultKind::Empty,
+                Some(_) if metric.checks.per_pod.is_some() => ResultKind::SomePods,
                 Some(value) if value > Quantity::ZERO => ResultKind::Positive,
                 Some(_) => ResultKind::Zero,
             },
@@ -58,9 +59,11 @@ pub(crate) fn find_due(decided: &Decided, checked: &mut Vec<CheckedResult>) -> V
             continue;
         }
         let has_constant = metric.query.plan().is_ok_and(|plan| plan.has_constant);
+        let step = decision.metrics().find(|step| step.metric == metric.name);
+        let lacks_pods = step.and_then(|step| step.pods).is_some_and(|pods| pods.missing > 0);
         if is_empty(&read.reading) {
             add(metric, &read.reading, matters);
-        } else if has_constant && read.reading.is_unprobed() && !decided.needs_probe() {
+        } else if lacks_pods || has_constant && read.reading.is_unprobed() && !decided.needs_probe() {
             add(metric, &read.reading, false);
         }
     }
@@ -115,6 +118,7 @@ pub(crate) fn apply(outcomes: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut 
     for RateCheck { metric, result, found } in outcomes {
         let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
         let is_empty = result.kind == ResultKind::Empty;
+        let lacks_pods = result.kind == ResultKind::SomePods;
         match found {
             Some(cause @ Cause::ProbeFailed(_)) if is_empty && !is_cap => findings.push(Finding::new(metric, cause)),
             // The next evaluation tries again.
@@ -125,7 +129,8 @@ pub(crate) fn apply(outcomes: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut 
                 seen.cap_reading = Some(Reading::Missing { source_proven: false });
                 findings.push(Finding::new(metric, cause));
             }
-            Some(_) if is_cap => {}
+            Some(cause @ Cause::ShortRange { .. }) if lacks_pods => findings.push(Finding::new(metric, cause)),
+            Some(_) if is_cap || lacks_pods => {}
             // Request the full probe, which holds or corrects a number.
             Some(_) if !is_empty => autoscaler.memory.history.has_late_samples = true,
             Some(cause) => {

@@ -202,8 +202,8 @@ fn rollout(object: &DynamicObject, shape: Shape) -> Option<Rollout> {
     };
     match shape {
         Shape::Deployment | Shape::StatefulSet if lags() => Some(Rollout::GenerationLags),
-        Shape::Deployment if replaces_pods(data) => updating(data, stuck_from(data)),
-        Shape::StatefulSet if rolls(data) => updating(data, None),
+        Shape::Deployment if replaces_pods(data) => Some(updating(data, stuck_from(data))),
+        Shape::StatefulSet if rolls(data) => Some(updating(data, None)),
         Shape::Deployment | Shape::StatefulSet | Shape::ReplicaSet | Shape::Custom => None,
     }
 }
@@ -219,14 +219,12 @@ fn has_outdated_pods(data: &Value) -> bool {
     count(data, "/status/updatedReplicas").unwrap_or_default() < count(data, "/status/replicas").unwrap_or_default()
 }
 
-fn updating(data: &Value, until: Option<Timestamp>) -> Option<Rollout> {
-    let replicas = count(data, "/spec/replicas").unwrap_or(Replicas::new(1));
-    let updated = count(data, "/status/updatedReplicas").unwrap_or(Replicas::ZERO);
-    (updated < replicas).then_some(Rollout::Updating {
-        updated,
-        replicas,
+fn updating(data: &Value, until: Option<Timestamp>) -> Rollout {
+    Rollout::Updating {
+        updated: count(data, "/status/updatedReplicas").unwrap_or(Replicas::ZERO),
+        replicas: count(data, "/spec/replicas").unwrap_or(Replicas::new(1)),
         until,
-    })
+    }
 }
 
 /// Returns whether the Deployment controller reports that the progress deadline has passed

@@ -96,7 +96,7 @@ fn probes_of_the_readmes_query() {
         ),
         ("is_replaced, in two parts", probe.replaced_text(2).unwrap()),
         ("may_be_own, 6 h", probe.maybe_own_text(HISTORY).unwrap()),
-        ("new_suppliers", probe.new_suppliers_text()),
+        ("new_suppliers", probe.new_suppliers_text(SignedDuration::from_mins(2))),
         ("is_steady", probe.steady_text()),
         ("series_with_rate", probe.with_rate_text().unwrap()),
         ("without_rate", probe.without_rate_text().unwrap()),

@@ -94,6 +94,17 @@ fn r18_stuck_rollout_is_ignored_after_its_progress_deadline(
 }
 
 #[test]
+fn r18_deployment_rollout_lasts_until_its_last_old_pod_is_gone() {
+    let is_in_rollout = |pods: u32| {
+        let status = json!({"observedGeneration": 2, "replicas": pods, "updatedReplicas": 4});
+        view("Deployment", json!({"spec": {"replicas": 4}, "status": status}))
+            .rollout
+            .is_some()
+    };
+    assert_eq!([5, 4].map(is_in_rollout), [true, false]);
+}
+
+#[test]
 fn r18_paused_deployment_is_not_in_a_rollout() {
     let is_in_rollout = |paused: bool| {
         let status = json!({"observedGeneration": 2, "replicas": 5, "updatedReplicas": 2});
