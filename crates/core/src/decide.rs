@@ -103,8 +103,8 @@ pub(crate) fn run_steps(
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
     let estimate = pipeline.estimate(history, &merged);
-    // This also records an outage, which `remember` reads.
-    let unready_floor = pipeline.floor_for_unready_replicas(&merged, estimate.floor);
+    pipeline.note_outage(&merged);
+    let unready_floor = pipeline.floor_for_unready_replicas(&merged, estimate);
     // 2. Remember it for the stabilization windows.
     let recommended = pipeline.remember(history, &merged, estimate);
     let wanted = recommended.max(estimate.floor).max(unready_floor);

@@ -280,16 +280,19 @@ impl Decision {
     /// Returns whether a fault in the data blocks or limits scaling down. A data check that only waits, as after a
     /// deploy, is not a fault (R2).
     pub fn has_data_fault(&self) -> bool {
-        let is_fault = |finding: &Finding, since| Some(self.at.duration_since(since) >= finding.cause.normal_for()?);
+        let is_normal = |it: &Finding, since| it.cause.normal_for() > Some(self.at.duration_since(since));
+        let is_fault = |it: &Finding, since| it.cause.normal_for().is_some() && !is_normal(it, since);
         // A metric only waits if a finding explains the wait, and nothing else is wrong with it.
         let blocks = |step: &MetricStep| {
             let Some(since) = step.blocks_since() else { return false };
-            let worst = self.findings(&step.metric).filter_map(|it| is_fault(it, since)).max();
-            worst.unwrap_or(true) || step.reading.is_warned()
+            let findings = || self.findings(&step.metric);
+            step.reading.is_warned()
+                || findings().any(|it| is_fault(it, since))
+                || !findings().any(|it| is_normal(it, since))
         };
-        let limits = |it: &Finding| it.limit.is_some() && is_fault(it, it.since.unwrap_or(self.at)) == Some(true);
+        let limits = |it: &Finding| it.limit.is_some() && is_fault(it, it.since.unwrap_or(self.at));
         let findings = &self.trail.findings;
-        self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_stuck())
+        self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_readiness_fault())
     }
 
     /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).

@@ -251,7 +251,7 @@ pub enum Cause {
     },
     /// The series of some of the target's pods have just begun, so a rate lacks their first requests (R2).
     NewPods {
-        /// The most that the result may lack, in percent.
+        /// The share of the load that the result is assumed to lack, in percent.
         percent: u32,
     },
     /// Fewer than half of the replicas were Ready within the query's lookback, so its result says little (R2).
@@ -346,7 +346,7 @@ impl Cause {
     }
 
     /// Returns whether unready pods are a fault, and not part of a deploy or an eviction.
-    pub(crate) const fn is_stuck(&self) -> bool {
+    pub(crate) const fn is_readiness_fault(&self) -> bool {
         matches!(
             self,
             Self::StuckReplicas { .. } | Self::MostlyUnready { is_outage: true } | Self::UnfinishedRollout { .. }
@@ -380,7 +380,24 @@ impl Cause {
             | Self::NoScrapeTargets { .. }
             | Self::Infinite
             | Self::UnusableQueuePart(_, Reading::Failed(_)) => Some(SignedDuration::ZERO),
-            _ => None,
+            Self::LateSamples { .. }
+            | Self::UnequalDelays { .. }
+            | Self::CountedTwice { .. }
+            | Self::CorrectionFailed(_)
+            | Self::DefaultResult
+            | Self::UnknownSender { .. }
+            | Self::NeverSeen { .. }
+            | Self::CannotWake { .. }
+            | Self::Schedule(_)
+            | Self::Queue(_)
+            | Self::UnusableQueuePart(..)
+            | Self::SeriesEnded
+            | Self::NoReadyPod
+            | Self::OutdatedLatency { .. }
+            | Self::TooManyRunning { .. }
+            | Self::LongRange(_)
+            | Self::LaterLimit(_)
+            | Self::FadingRates { .. } => None,
         }
     }
 

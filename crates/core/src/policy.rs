@@ -33,6 +33,12 @@ pub struct Policy {
 const BRIEF_GAP: i32 = 2;
 
 impl Policy {
+    /// Returns whether any metric has a target of type `value`.
+    pub(crate) fn has_value_target(&self) -> bool {
+        let mut targets = self.metrics.iter().filter_map(|metric| metric.target);
+        targets.any(|target| target.kind() == TargetKind::Value)
+    }
+
     /// Returns the times for which a change limits further changes in `direction`: the periods of the scaling policies,
     /// and the cooldown.
     pub fn periods(&self, direction: Direction) -> impl Iterator<Item = Seconds> {

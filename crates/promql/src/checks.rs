@@ -73,8 +73,8 @@ pub use timing::SampleTimes;
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
 
-/// The time between two responses of a source from which failed requests in between mean that it was down. One failed
-/// evaluation at the default interval does not.
+/// The shortest gap between two responses that counts as downtime, if a request failed in it. One failed evaluation at
+/// the default interval is too short.
 pub const DOWN_AFTER: SignedDuration = SignedDuration::from_secs(40);
 
 /// How long a pod counts as new after its series have begun.
@@ -279,7 +279,7 @@ pub async fn before_change<S: Store>(
         }
         Some(cause) if is_fresh => checked.hold(cause, context),
         None if is_fresh => {
-            match Box::pin(understated::find(store, &selectors, &checked, context)).await {
+            match Box::pin(understated::find(store, &selectors, &checked, is_total, context)).await {
                 Ok(causes) => checked.causes.extend(causes),
                 Err(failure) => checked.hold(Cause::ProbeFailed(failure), context),
             }

@@ -179,9 +179,12 @@ async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     source.both_are("Fresh UnscrapedPods 1", &crash_loop).await;
     crash_loop.can_estimate = false;
     source.both_are("Partial UnscrapedPods 1", &crash_loop).await;
-    // Once the operator has seen the pod turn unready, only the lock reports it.
+    // The pod that is down may be a Ready one, beside an unready one that is scraped.
+    crash_loop.can_estimate = true;
     crash_loop.readiness_loss = History::default().resume_readiness_loss(Some("3 1"), None, Timestamp::now());
-    source.both_are("Fresh UnreadyReplicas", &crash_loop).await;
+    source
+        .both_are("Fresh UnscrapedPods 1 UnreadyReplicas", &crash_loop)
+        .await;
 }
 
 #[tokio::test]

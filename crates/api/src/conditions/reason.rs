@@ -112,7 +112,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SCALE_DOWN_LIMITED_BY_METRIC,
-        "A scale-down waits or stops early, because some pods have been unready or without data for two minutes.",
+        "A scale-down waits or stops early, because pods stay unready or without data, or a rollout is stuck.",
     ),
     (
         SUSPICIOUS_QUERY,
@@ -272,8 +272,8 @@ reasons! {
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,
         "Fix the metric that the message names. The message also says when scaling down resumes.";
-    /// Some of the target's pods have been unready, unscraped or silent for two minutes. The query may lack their load,
-    /// so a scale-down waits, or stops earlier.
+    /// Most of the target's pods have been unready for two minutes, or some for the progress deadline. Or some have lacked
+    /// data for two minutes, or a rollout is stuck. So a scale-down waits, or stops earlier.
     SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
         "Check the readiness and the up series of the target's pods. If some pods are unready on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use super::Pipeline;
 use crate::decision::LimitCause;
 use crate::history::Gap;
-use crate::{Direction, Limit, Replicas, Rollout};
+use crate::{Direction, Limit, Replicas};
 
 impl Pipeline<'_> {
     pub(super) fn lock(&mut self, wanted: Replicas) -> Replicas {
@@ -47,7 +47,7 @@ impl Pipeline<'_> {
     }
 
     pub(super) fn is_rolling_out(&self) -> bool {
-        matches!(self.target_lock(), Some(LimitCause::Rollout(Rollout::Updating { .. })))
+        matches!(self.target_lock(), Some(LimitCause::Rollout(_)))
     }
 
     pub(super) fn scale_down_lock(&self) -> Option<(LimitCause, Option<Timestamp>)> {

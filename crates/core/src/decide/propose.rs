@@ -97,22 +97,20 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Returns the replicas that are Ready or have been. If none is known to, the metric says nothing about a part of
-    /// them, so all count. All also count until the progress deadline of a scale-up, because a starting pod may report
-    /// 0 and lower a mean.
+    /// Returns the replicas that are Ready or have been. If none is known to have been Ready, all count. All also count
+    /// until the progress deadline of a scale-up, because a starting pod may report 0 and lower a mean.
     pub(super) fn started_replicas(&self) -> Replicas {
-        match self.startup {
-            Some(startup)
-                if startup.started > Replicas::ZERO
-                    && !self
-                        .history
-                        .changes
-                        .have_replicas_come(startup.progress_deadline, self.now) =>
-            {
-                startup.started.min(self.current)
-            }
-            Some(_) | None => self.current,
+        let Some(startup) = self.startup else {
+            return self.current;
+        };
+        let may_be_starting = self
+            .history
+            .changes
+            .have_replicas_come(startup.progress_deadline, self.now);
+        if startup.started == Replicas::ZERO || may_be_starting {
+            return self.current;
         }
+        startup.started.min(self.current)
     }
 
     /// Returns the load of `spec.queue`, if `metric` is its metric.

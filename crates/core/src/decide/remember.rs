@@ -8,9 +8,10 @@ use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
+use crate::per_pod::Pod;
 use crate::policy::Source;
 use crate::ratio::Ratio;
-use crate::{Cause, Change, ChangeCause, History, Replicas, Standing, TargetKind};
+use crate::{Cause, Change, ChangeCause, History, MetricPolicy, Replicas, Standing};
 
 /// What an evaluation adds to the scale-down window.
 enum Entry {
@@ -117,12 +118,18 @@ impl Pipeline<'_> {
             return Entry::New(replicas.max(self.current));
         }
         if replicas <= self.current && self.trail.metrics.iter().any(has_assumed_load) {
-            return match self.without_assumed_load() {
-                Some(measured) => Entry::New(measured.max(at_least).min(replicas)),
-                None => Entry::Previous { at_least: None },
+            let (measured, is_complete) = self.without_assumed_load();
+            let measured = measured.max(at_least).min(replicas);
+            if is_complete {
+                return Entry::New(measured);
+            }
+            return Entry::Previous {
+                at_least: Some(measured),
             };
         }
-        if (estimate.is_brief || self.has_surge_in_a_mean()) && replicas <= self.current {
+        // The starting pods of a rollout may report 0, and so lower a mean (R8).
+        let may_have_surge = self.is_rolling_out() && self.policy.has_value_target();
+        if (estimate.is_brief || may_have_surge) && replicas <= self.current {
             let at_least = Some(replicas);
             return Entry::Previous { at_least };
         }
@@ -205,32 +212,44 @@ impl Pipeline<'_> {
         recommended.min(forecasts.fold(highest, Ord::max))
     }
 
-    /// Returns whether a `value` target may read low, because the starting pods of a rollout report 0 (R8).
-    fn has_surge_in_a_mean(&self) -> bool {
-        let mut targets = self.policy.metrics.iter().filter_map(|metric| metric.target);
-        self.is_rolling_out() && targets.any(|target| target.kind() == TargetKind::Value)
-    }
-
-    /// Returns the recommendation if each Ready pod had the average load of the measured ones, or `None` if most are not
-    /// measured. Otherwise each deploy would restart the window (R10).
-    fn without_assumed_load(&self) -> Option<Replicas> {
+    /// Returns the recommendation if each Ready pod had the average load of the measured ones. Otherwise each deploy
+    /// would restart the window (R10). Also returns whether it is complete: it leaves out a metric whose pods are
+    /// mostly new.
+    fn without_assumed_load(&self) -> (Replicas, bool) {
         let serving = self.observation.ready.unwrap_or(self.current);
         let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
         let mut highest = forecasts.max().unwrap_or_default();
-        for step in &self.trail.metrics {
+        let mut is_complete = true;
+        for (metric, step) in self.policy.metrics.iter().zip(&self.trail.metrics) {
             let Some(proposal) = step.proposal else { continue };
-            let replicas = match (step.pods, step.target) {
-                (Some(pods), Some(target)) if has_assumed_load(step) => {
-                    if pods.measured < pods.young + pods.missing {
-                        return None;
-                    }
-                    Ratio::new(proposal.compared, target.amount()).times_ceil(serving)
+            let mut replicas = proposal.replicas;
+            if let (Some(pods), Some(target), true) = (step.pods, step.target, has_assumed_load(step)) {
+                if pods.young + pods.missing <= pods.measured {
+                    replicas = Ratio::new(proposal.compared, target.amount()).times_ceil(serving);
+                } else if self.new_pods(metric) > pods.measured {
+                    is_complete = false;
+                    continue;
                 }
-                _ => proposal.replicas,
-            };
+            }
             highest = highest.max(replicas);
         }
-        Some(highest)
+        (highest, is_complete)
+    }
+
+    /// Counts the running pods that are not Ready, or became Ready too recently to have settled.
+    fn new_pods(&self, metric: &MetricPolicy) -> usize {
+        let is_new = |pod: &&Pod| {
+            let ready_since = match pod.ready {
+                Some(ready) if ready.status != Some(true) => return true,
+                Some(ready) => Some(ready.since),
+                None => pod.started,
+            };
+            ready_since.is_none_or(|since| self.now.duration_since(since) < self.settling(metric))
+        };
+        let pods = self.observation.pods.iter().flatten();
+        pods.filter(|pod| pod.started.is_some() && !pod.terminating)
+            .filter(is_new)
+            .count()
     }
 
     /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).

@@ -7,24 +7,22 @@
 use std::cmp::Reverse;
 
 use super::Pipeline;
+use super::estimate::Estimate;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::ratio::Ratio;
 use crate::{Cause, Finding, Quantity, Replicas, TargetKind};
 
 impl Pipeline<'_> {
-    /// Returns the fewest replicas that unready and new pods allow, and records whether there is an outage.
-    /// `estimate` is the floor for Ready pods without data.
-    pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged, estimate: Replicas) -> Replicas {
+    /// Returns the fewest replicas that unready and new pods allow.
+    pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged, estimate: Estimate) -> Replicas {
         let proposal = merged.proposal.unwrap_or(self.current);
-        self.note_outage(merged);
-        let needed = proposal.max(estimate);
-        let Some((floor, mut finding)) = self.take_strictest_finding(needed) else {
+        let Some((floor, mut finding)) = self.take_strictest_finding(proposal) else {
             return Replicas::ZERO;
         };
         // While a metric is unusable, it is unknown whether the lock would apply. Stuck pods may be the cause.
         if !merged.may_scale_down {
-            if finding.cause.is_stuck() {
+            if finding.cause.is_readiness_fault() {
                 self.trail.findings.push(finding);
             }
             return Replicas::ZERO;
@@ -32,8 +30,13 @@ impl Pipeline<'_> {
         let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
         // An outage is reported even if unready pods already count as fully loaded, as they do with `perPod` (R10).
         let is_outage = finding.cause == Cause::MostlyUnready { is_outage: true };
-        if floor <= min || proposal > self.current || floor <= needed && !is_outage {
+        if floor <= min || proposal > self.current || floor <= proposal.max(estimate.floor) && !is_outage {
             return Replicas::ZERO;
+        }
+        // Pods that crash or whose node is down also lack data. One finding is enough, unless that would hide a fault.
+        if estimate.is_brief || finding.cause.is_readiness_fault() {
+            let findings = &mut self.trail.findings;
+            findings.retain(|it| it.metric != finding.metric || it.cause.missing_pods().is_none());
         }
         finding.limit = Some(Rescale {
             from: proposal,
@@ -44,15 +47,13 @@ impl Pipeline<'_> {
     }
 
     /// Records an outage until its lock has ended.
-    fn note_outage(&mut self, merged: &Merged) {
-        let found = self.trail.findings.iter().filter_map(|it| match it.cause {
-            Cause::MostlyUnready { is_outage } => Some(is_outage),
-            _ => None,
-        });
-        match found.max() {
-            Some(is_outage) => self.history.had_outage |= is_outage,
-            None if merged.may_scale_down => self.history.had_outage = false,
-            None => {}
+    pub(super) fn note_outage(&mut self, merged: &Merged) {
+        let findings = &self.trail.findings;
+        let has = |is_outage| findings.iter().any(|it| it.cause == Cause::MostlyUnready { is_outage });
+        if has(true) {
+            self.history.had_outage = true;
+        } else if merged.may_scale_down && !has(false) {
+            self.history.had_outage = false;
         }
     }
 
@@ -62,7 +63,8 @@ impl Pipeline<'_> {
         let findings = &mut self.trail.findings;
         taken.extend(findings.extract_if(.., |it| it.cause.is_about_unready_or_new_pods()));
         let floors = taken.into_iter().map(|it| (self.floor_of(&it, proposal), it));
-        floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_stuck())))
+        // Of equal floors, the first wins, so that an unfinished rollout is named.
+        floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_readiness_fault())))
     }
 
     /// Reports the unready replicas of a rollout that no longer blocks scaling down, whatever the kind of metric.
@@ -84,12 +86,12 @@ impl Pipeline<'_> {
         };
         let floor = match (&finding.cause, self.load_in_replicas(step)) {
             (Cause::MostlyUnready { .. }, _) => return self.current,
-            (Cause::UnfinishedRollout { unready }, _) => self.with_kept(proposal, *unready),
+            (Cause::UnfinishedRollout { unready }, _) => self.floor_with_unready(proposal, *unready),
             (Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count }, Some(load)) => {
                 if !self.are_too_many(self.current.saturating_sub(*count), load, proposal) {
                     return self.current;
                 }
-                self.with_kept(proposal, self.kept_unready_replicas(step))
+                self.floor_with_unready(proposal, self.kept_unready_replicas(step))
             }
             (Cause::NewPods { percent }, Some(load)) => {
                 let measured = 100_u32.saturating_sub(*percent).max(1);
@@ -120,7 +122,7 @@ impl Pipeline<'_> {
     }
 
     /// Returns the count at which the Ready pods still meet the stabilized proposal, if `unready` pods stay too.
-    fn with_kept(&self, proposal: Replicas, unready: Replicas) -> u32 {
+    fn floor_with_unready(&self, proposal: Replicas, unready: Replicas) -> u32 {
         if unready == Replicas::ZERO {
             return 0;
         }

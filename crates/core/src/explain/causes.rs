@@ -143,7 +143,7 @@ pub fn cause(cause: &Cause) -> String {
             "when the new pods are scraped, and the removed ones have had time to stop",
         ),
         Cause::NewPods { percent } => hold(
-            &format!("the query lacks the first requests of new pods, and may read up to {percent} % too low"),
+            &format!("the query lacks the first requests of new pods, and is assumed to read {percent} % too low"),
             "within five minutes",
         ),
         Cause::ResumedPods { count } => hold(

@@ -11,7 +11,7 @@ mod loss;
 use jiff::{SignedDuration, Timestamp};
 
 use super::History;
-use crate::{Policy, Replicas, TargetKind};
+use crate::{Policy, Replicas};
 pub use loss::ReadinessLoss;
 
 const VERSION: &str = "1";
@@ -50,8 +50,7 @@ impl ReadyReplicas<'_> {
         look_back: Option<SignedDuration>,
         now: Timestamp,
     ) {
-        let mut targets = policy.metrics.iter().filter_map(|metric| metric.target);
-        let has_value_target = targets.any(|target| target.kind() == TargetKind::Value);
+        let has_value_target = policy.has_value_target();
         match (self.template, self.ready) {
             (Some(template), Some(ready)) if has_value_target => readiness.observe(template, ready, self.replicas, now),
             _ => *readiness = Readiness::default(),
@@ -82,9 +81,9 @@ impl History {
         }
         let may_have_new_pods = not_ready_since.is_some() || self.changes.have_replicas_come(UNREPORTED_SHORTAGE, now);
         if may_have_new_pods || !self.acting {
-            return ReadinessLoss::with_peak(self.readiness.peak());
+            return ReadinessLoss::from_peak(self.readiness.peak());
         }
-        ReadinessLoss::with_peak(self.last_replicas.unwrap_or_default())
+        ReadinessLoss::from_peak(self.last_replicas.unwrap_or_default())
     }
 }
 
@@ -145,6 +144,7 @@ impl Readiness {
     }
 
     /// Returns how many replicas became unready within the last `within` and still are, and when the last one did.
+    #[deprecated(since = "0.9.0", note = "use `ReadinessLoss::cause_within`")]
     pub fn turned_unready(&self, within: SignedDuration, now: Timestamp) -> Option<(Replicas, Timestamp)> {
         let (missing, since) = self.missing.last()?;
         let recent = missing.get().saturating_sub(self.lost(within, now).get());

@@ -20,8 +20,8 @@ pub(crate) struct CheckedResult {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ResultKind {
     Empty,
-    /// With `perPod`, some pods have no value.
-    SomePods,
+    /// A number from a query with `perPod`.
+    PerPod,
     Zero,
     Positive,
 }

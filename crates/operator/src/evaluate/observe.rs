@@ -270,7 +270,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             pods: own.map(Vec::as_slice),
         };
         let mut note = shortage.describe(&context.targets, subject, now);
-        // A pod that starts is not worth a note, but one that was Ready is at once.
+        // Report at once that a pod turned unready. A pod that is starting is reported only after a delay.
         if note.is_none() && memory.readiness_loss.unready() > Replicas::ZERO {
             note = shortage::ready_count(&target);
         }

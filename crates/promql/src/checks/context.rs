@@ -1,7 +1,7 @@
 //! The settings and replica counts that the data checks need.
 
 use autoscaler_core::history::ReadinessLoss;
-use autoscaler_core::{Cause, FAULT_DELAY, History, Reading, Replicas, Startup, WhenMissing, WhenNan};
+use autoscaler_core::{Cause, FAULT_DELAY, History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::pod_names::PodNames;
@@ -73,18 +73,7 @@ impl ProbeContext {
         if !self.has_lock {
             return None;
         }
-        self.readiness_loss.within(period, self.workload.replicas)
-    }
-
-    /// Returns the unready replicas that need no estimate, because the lock covers them or they are starting.
-    pub(super) fn known_unready(&self) -> Replicas {
-        match self.readiness_loss.started() {
-            Some(_) if self.has_lock && self.workload.may_be_starting => {
-                self.workload.replicas.saturating_sub(self.workload.ready)
-            }
-            Some(_) if self.has_lock => self.readiness_loss.unready(),
-            Some(_) | None => Replicas::ZERO,
-        }
+        self.readiness_loss.cause_within(period, self.workload.replicas)
     }
 
     /// Returns whether `whenMissing` or `whenNaN` makes this reading count as no load.
@@ -96,10 +85,6 @@ impl ProbeContext {
 
 /// The replica counts of a target, now and within a query's lookback.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "they are independent facts about the target"
-)]
 pub struct Workload {
     /// The target's `spec.replicas`.
     pub replicas: Replicas,
@@ -114,8 +99,6 @@ pub struct Workload {
     pub has_lasting_loss: bool,
     /// Whether replicas were added within the lookback.
     pub has_scaled_up: bool,
-    /// Whether the pods of a scale-up may still be starting.
-    pub may_be_starting: bool,
     /// Whether replicas were removed within the last six minutes.
     pub has_scaled_down: bool,
 }
@@ -150,7 +133,6 @@ impl Workload {
             ready: ready.unwrap_or_default().min(replicas),
             replicas_before: before(look_back).with_series,
             has_scaled_up: changes.have_replicas_come(look_back, now),
-            may_be_starting: changes.have_replicas_come(Startup::PROGRESS_DEADLINE, now),
             has_scaled_down: scale_downs.any(|change| now.duration_since(change.at) < AFTER_SCALE_DOWN),
         }
     }

@@ -9,6 +9,7 @@ use futures::future::try_join_all;
 use super::facts::{PodSeries, Range, ScrapeTarget, Scrapes};
 use super::selected::Selected;
 use super::{HISTORY, NEW_FOR, ProbeContext, Store, Workload};
+use crate::plan::LOOKBACK_DELTA;
 
 /// Returns the finding that restricts a scale-down most. A finding that blocks the scale-down comes first, then the one
 /// with the most missing pods.
@@ -56,8 +57,7 @@ pub(super) async fn find_selector_loss<S: Store>(
     let Selected { scope, current, .. } = selected;
     let knows_pods = context.pod_names.is_some();
     let mut workload = context.workload;
-    let known_unready = context.known_unready();
-    let has_just_scaled_down = workload.stopping > Replicas::ZERO && as_replicas(current.down.len()) <= known_unready;
+    let has_just_scaled_down = workload.stopping > Replicas::ZERO && current.down.is_empty();
     if has_just_scaled_down {
         // The pods that lacked data may have been new ones, which have been scraped since.
         let new = Replicas::saturating(store.new_suppliers(scope, NEW_FOR).await?.into());
@@ -97,7 +97,7 @@ pub(super) async fn find_selector_loss<S: Store>(
     if !may_lack_pods {
         return Ok(None);
     }
-    let lacking = match unscraped(selected, &suppliers, &scrapes, workload, known_unready) {
+    let lacking = match unscraped(selected, &suppliers, &scrapes, workload) {
         Some(0) => None,
         Some(count) => {
             let count = as_replicas(count);
@@ -135,14 +135,13 @@ fn backend_down<Scope>(selected: &Selected<'_, Scope>, target: &ScrapeTarget, po
     })
 }
 
-/// Counts the Ready or crash-looping pods that are not scraped, without the `known_unready` ones. Returns `None` if no
-/// job scrapes the series from the pods.
+/// Counts the Ready or crash-looping pods that are not scraped. Returns `None` if no job scrapes the series from the
+/// pods.
 fn unscraped<Scope>(
     selected: &Selected<'_, Scope>,
     suppliers: &[PodSeries],
     scrapes: &Scrapes,
     workload: Workload,
-    known_unready: Replicas,
 ) -> Option<usize> {
     let down = &selected.current.down;
     let targets = suppliers.iter().map(|pod| &pod.target).chain(down);
@@ -165,7 +164,7 @@ fn unscraped<Scope>(
         .len()
         .min((workload.replicas.get() as usize).saturating_sub(reached));
     let ready = (workload.ready.get() as usize).saturating_sub(reached);
-    Some(ready.max(crash_looping.saturating_sub(known_unready.get() as usize)))
+    Some(ready.max(crash_looping))
 }
 
 /// Counts the pods that have stopped pushing their series.
@@ -260,7 +259,8 @@ async fn coverage<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
         return Ok(Coverage::Short);
     }
     // After a restart of the source, the rules below accept a rate that lacks a third of a short range.
-    if store.was_down_within(selected.leaf.look_back) && range.min_samples < range.max_samples_before {
+    let look_back = selected.leaf.look_back;
+    if look_back <= LOOKBACK_DELTA && store.was_down_within(look_back) && range.min_samples < range.max_samples_before {
         return Ok(Coverage::Short);
     }
     if lacks_samples(&range) {

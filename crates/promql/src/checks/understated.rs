@@ -19,6 +19,7 @@ pub(super) async fn find<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
     checked: &Checked,
+    is_total: bool,
     context: &ProbeContext,
 ) -> Result<Vec<Cause>, Failure> {
     let mut causes = Vec::new();
@@ -26,7 +27,9 @@ pub(super) async fn find<S: Store>(
         return Ok(causes);
     }
     for selected in selectors.iter().filter(|selected| !selected.leaf.lingers) {
-        causes.extend(new_pods(store, selected, context).await?);
+        if is_total {
+            causes.extend(new_pods(store, selected).await?);
+        }
         let with_data = selected.pods_with_data();
         let fading = checked.amounts.keys().filter(|pod| !with_data.contains(pod.as_str()));
         let pods: BTreeSet<String> = fading.cloned().collect();
@@ -45,17 +48,13 @@ pub(super) async fn find<S: Store>(
 }
 
 /// Reports how much a total of rates may lack, up to a half. A new pod has no rate until it has been discovered and
-/// scraped twice, so it misses up to three scrape intervals. With `perPod`, R10 covers new pods.
-async fn new_pods<S: Store>(
-    store: &S,
-    selected: &Selected<'_, S::Scope>,
-    context: &ProbeContext,
-) -> Result<Option<Cause>, Failure> {
+/// scraped twice, so it misses up to three scrape intervals.
+async fn new_pods<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Result<Option<Cause>, Failure> {
     let (Some(range), Some(interval), Ok(counts)) = (selected.leaf.range, selected.interval, &selected.range) else {
         return Ok(None);
     };
     let has_begun = counts.series > counts.series_before || counts.is_uneven();
-    if !has_begun || context.per_pod.is_some() || selected.current.pods.is_empty() {
+    if !has_begun || selected.current.pods.is_empty() {
         return Ok(None);
     }
     let within = range.clamp(NEW_FOR, LOOKBACK_DELTA);

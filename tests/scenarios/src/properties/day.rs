@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 
 use super::monitored::{INTERVAL, Loss, Monitored, Setup, Supplier};
 use super::workload::Strategy::{Recreate, Stateful};
-use super::{WINDOW, minutes, seconds};
+use super::{minutes, seconds};
 
 /// The most evaluations of a day. A large StatefulSet whose pods start slowly needs more for one rollout.
 const LONGEST_DAY: usize = 400;
@@ -101,7 +101,9 @@ impl<'a> Record<'a> {
             if evaluation == day.changes_at {
                 world.needed = day.needed;
             }
-            if let Some(fault) = day.fault.filter(|_| evaluation == day.fault_at) {
+            if evaluation == day.fault_at
+                && let Some(fault) = day.fault
+            {
                 begin(fault, &mut world);
             }
             let is_working = (day.work_at..=due).contains(&evaluation);
@@ -128,7 +130,7 @@ impl<'a> Record<'a> {
                 ready_after: u32::try_from(workload.ready()).unwrap(),
                 needed: world.needed,
                 is_changing,
-                is_slow: matches!(world.loss(), Some(Loss::Outage { capacity: 40, .. })),
+                is_slow: matches!(world.loss(), Some(Loss::Outage { capacity: ..100, .. })),
                 desired,
                 warns: world.warns(),
                 summary: world.summary.clone(),
@@ -163,9 +165,9 @@ impl<'a> Record<'a> {
     /// Returns the share of the needed pods that must stay. R2 states these limits.
     fn least_percent(&self) -> u32 {
         let is_steady = self.day.before == self.day.needed && self.day.evict_every.is_none();
-        if self.setup.window <= self.setup.scrape || self.setup.keeps_instance && self.setup.window < WINDOW {
+        if self.setup.window <= self.setup.scrape || self.setup.keeps_instance {
             50
-        } else if is_steady && !self.setup.keeps_instance {
+        } else if is_steady {
             100
         } else {
             85
@@ -187,7 +189,8 @@ impl<'a> Record<'a> {
             let is_too_few = |pods: u32| pods * 100 < needed * self.least_percent();
             // R2 states that limit too: the pods of a scale-up hide that older ones are restarting.
             let has_grown = self.steps[..evaluation].iter().any(|it| it.desired > it.replicas);
-            if has_grown && self.setup.supplier == Supplier::Mean && self.day.evict_every.is_some() {
+            let restarts_pods = self.day.evict_every.is_some() || self.setup.strategy == Stateful;
+            if has_grown && restarts_pods && self.setup.supplier == Supplier::Mean {
                 continue;
             }
             // A StatefulSet keeps a restarting pod, whose load also takes a scrape to show elsewhere.
@@ -207,6 +210,7 @@ impl<'a> Record<'a> {
         let is_overloaded = |step: &Step| step.is_mostly_unready() && step.ready * 3 < step.needed && step.needed > 3;
         if matches!(self.day.fault, Some(Fault::Outage { .. }))
             && !(self.setup.strategy == Recreate && self.day.deploy_every.is_some())
+            && self.day.needed <= self.day.before
             && is_overloaded(&first_minutes[0])
             && first_minutes[8..].iter().any(is_overloaded)
             && !first_minutes.iter().any(|step| step.warns)

@@ -67,8 +67,8 @@ pub(super) struct Setup {
     pub has_failed_pod: bool,
     /// The time until a new pod is Ready. Until then the other pods serve its share.
     pub startup: SignedDuration,
-    /// Whether a pod exports its series while it starts. Otherwise its scrapes fail, and its series begin with its first
-    /// request.
+    /// Whether a pod exports its series while it starts. Otherwise its scrapes fail, and its series begin with its
+    /// first request.
     pub exports_while_starting: bool,
     pub strategy: Strategy,
     /// Whether a pod of a StatefulSet has the `instance` label of its predecessor, and so continues its series.

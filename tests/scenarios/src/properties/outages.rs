@@ -216,7 +216,14 @@ fn r2_unready_pods_do_not_delay_a_scale_up() {
 #[test]
 fn r2_outage_warns_within_three_minutes() {
     for supplier in [Supplier::Pods, Supplier::Exporters(3)] {
-        for loss in [Unready(10), Unready(6), CrashLoop(8), Down(2), Unscraped(5)] {
+        for loss in [
+            Unready(10),
+            Unready(6),
+            CrashLoop(3),
+            CrashLoop(8),
+            Down(2),
+            Unscraped(5),
+        ] {
             // Only a failed scrape shows that an exporter is lost.
             if supplier != Supplier::Pods && loss != Down(2) {
                 continue;
@@ -234,14 +241,12 @@ fn r2_outage_warns_within_three_minutes() {
 /// A pod may need until the progress deadline to start, so a few unready ones are not a fault before.
 #[test]
 fn r2_few_unready_pods_warn_after_the_progress_deadline() {
-    for loss in [Unready(3), CrashLoop(3)] {
-        let mut world = ten_pods(Supplier::Pods, 300, true);
-        world.lose(loss, seconds(0), minutes(20));
-        assert_eq!(world.run(minutes(10)).min(), Some(10));
-        assert!(!world.warns(), "{loss:?}");
-        assert_eq!(world.run(seconds(30)).min(), Some(10));
-        assert!(world.warns(), "{loss:?}");
-    }
+    let mut world = ten_pods(Supplier::Pods, 300, true);
+    world.lose(Unready(3), seconds(0), minutes(20));
+    assert_eq!(world.run(minutes(10)).min(), Some(10));
+    assert!(!world.warns());
+    assert_eq!(world.run(seconds(30)).min(), Some(10));
+    assert!(world.warns());
 }
 
 /// The price of the lock, as R2 states it: twelve pods, whose load falls to that of four.
@@ -265,6 +270,30 @@ fn r2_pods_that_flap_or_stay_unready_keep_all_replicas_only_if_they_are_most(
     }
     let last = world.run(minutes(30)).last().unwrap();
     assert_eq!((last, world.warns()), (replicas, warns));
+}
+
+#[test]
+fn r2_summary_of_crashed_pods_has_one_finding() {
+    let mut world = ten_pods(Supplier::Pods, 300, true);
+    world.lose(CrashLoop(8), seconds(0), minutes(10));
+    world.run(seconds(30)).for_each(drop);
+    for _ in 0..20 {
+        world.run(INTERVAL).for_each(drop);
+        assert_eq!(world.summary.matches(", because ").count(), 1, "{}", world.summary);
+    }
+}
+
+#[test]
+fn r10_pods_that_never_have_a_series_do_not_stop_the_window() {
+    let setup = Setup {
+        busy_pods: Some(4),
+        ..ten_pods(Supplier::PerPod, 300, true).setup
+    };
+    let mut world = Monitored::new(&setup, 10, minutes(15), true);
+    world.needed = 4;
+    world.run(minutes(6)).for_each(drop);
+    world.needed = 1;
+    assert!(world.run(minutes(8)).last() < Some(10));
 }
 
 /// Each restart resumes the pods' series, so the range is never full.

@@ -13,17 +13,11 @@ use super::{WINDOW, minutes, seconds};
 fn fault() -> impl Strategy<Value = Fault> {
     let depth = prop_oneof![1..=100_u32, Just(100)];
     let timing = prop_oneof![(1..=40, Just(0), Just(1)), (2..=7, 1..=3, 2..=5)];
-    let outage = (depth, select(vec![40, 150]), timing);
+    let outages = (depth, select(vec![40, 150]), timing);
     prop_oneof![
         1 => Just(Fault::StuckRollout),
         1 => (2..=12).prop_map(Fault::PrometheusRestarts),
-        3 => outage.prop_map(|(percent, capacity, (length, pause, rounds))| Fault::Outage {
-            percent,
-            capacity,
-            length,
-            pause,
-            rounds,
-        }),
+        3 => outages.prop_map(|(percent, capacity, timing)| outage(percent, capacity, timing)),
     ]
 }
 

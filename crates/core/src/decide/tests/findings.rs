@@ -250,7 +250,7 @@ fn r2_check_that_only_waits_is_not_a_fault_and_advises_no_setting() {
             "{cause:?}"
         );
         let advises = explain::summary(&decisions[4]).contains("dataChecks");
-        assert_eq!(advises, cause.is_stuck(), "{cause:?}");
+        assert_eq!(advises, cause.is_readiness_fault(), "{cause:?}");
     }
 }
 

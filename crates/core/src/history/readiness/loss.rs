@@ -25,8 +25,7 @@ pub struct ReadinessLoss {
     recoveries: Vec<(Replicas, Timestamp)>,
     /// The last period in which most replicas were unready. It is derived from the stored counts.
     deep: Option<DeepLoss>,
-    /// While `ready` is below `peak`, the target's version, and the time at which it is stuck unless that changes. It is
-    /// not stored.
+    /// The target's version and its progress deadline, while `ready` is below `peak`. It is not stored.
     progress: Option<(String, Timestamp)>,
     /// Whether the target has reported a number of Ready replicas. It is not stored.
     is_reported: bool,
@@ -46,7 +45,7 @@ struct DeepLoss {
 
 impl ReadinessLoss {
     /// Creates the state of a target whose replicas were all Ready.
-    pub(super) fn with_peak(peak: Replicas) -> Self {
+    pub(super) fn from_peak(peak: Replicas) -> Self {
         Self {
             peak,
             ready: peak,
@@ -93,7 +92,7 @@ impl ReadinessLoss {
             });
         }
 
-        // In a rollout or a drain of nodes, each evaluation can find the same Ready count, but the target keeps changing.
+        // In a rollout or a drain, each evaluation can find the same Ready count, but the target keeps changing.
         if self.ready == self.peak {
             self.progress = None;
         } else if self
@@ -117,7 +116,7 @@ impl ReadinessLoss {
     }
 
     /// Returns the finding about the replicas that were unready within the last `period`, if there were any.
-    pub fn within(&self, period: SignedDuration, replicas: Replicas) -> Option<Cause> {
+    pub fn cause_within(&self, period: SignedDuration, replicas: Replicas) -> Option<Cause> {
         if self.deep_within(period).is_some() {
             let is_outage = self.is_outage();
             return Some(Cause::MostlyUnready { is_outage });
@@ -148,7 +147,7 @@ impl ReadinessLoss {
             .filter(|deep| self.observed.duration_since(deep.until) < period)
     }
 
-    /// Returns whether `ready` is fewer than half of the replicas. Routine work takes no more than half away.
+    /// Returns whether `ready` is fewer than half of the replicas. A deploy or a drain leaves at least half Ready.
     fn is_deep(&self, ready: Replicas) -> bool {
         ready < self.below_peak(ready)
     }

@@ -1,7 +1,7 @@
 //! Checks whether a rate lacks samples, for the results that no other probe examines (R41).
 //!
-//! Such a rate makes its query return nothing, NaN or a default value, or leave out some pods. A healthy, idle workload can have the same result
-//! for days, so each result is checked when it appears, and again only if it matters.
+//! Such a rate makes its query return nothing, NaN or a default value, or leave out some pods. A healthy, idle workload
+//! can have the same result for days, so each result is checked when it appears, and again only if it matters.
 
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Finding, Quantity, Reading};
@@ -41,7 +41,7 @@ pub(crate) fn find_due(decided: &Decided, checked: &mut Vec<CheckedResult>) -> V
             query: metric.query.shared_text(),
             kind: match reading.value() {
                 None => ResultKind::Empty,
-                Some(_) if metric.checks.per_pod.is_some() => ResultKind::SomePods,
+                Some(_) if metric.checks.per_pod.is_some() => ResultKind::PerPod,
                 Some(value) if value > Quantity::ZERO => ResultKind::Positive,
                 Some(_) => ResultKind::Zero,
             },
@@ -118,7 +118,7 @@ pub(crate) fn apply(outcomes: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut 
     for RateCheck { metric, result, found } in outcomes {
         let is_cap = seen.spec.cap.as_ref().is_some_and(|cap| cap.name == metric);
         let is_empty = result.kind == ResultKind::Empty;
-        let lacks_pods = result.kind == ResultKind::SomePods;
+        let is_per_pod = result.kind == ResultKind::PerPod;
         match found {
             Some(cause @ Cause::ProbeFailed(_)) if is_empty && !is_cap => findings.push(Finding::new(metric, cause)),
             // The next evaluation tries again.
@@ -129,8 +129,8 @@ pub(crate) fn apply(outcomes: Vec<RateCheck>, seen: &mut Seen, autoscaler: &mut 
                 seen.cap_reading = Some(Reading::Missing { source_proven: false });
                 findings.push(Finding::new(metric, cause));
             }
-            Some(cause @ Cause::ShortRange { .. }) if lacks_pods => findings.push(Finding::new(metric, cause)),
-            Some(_) if is_cap || lacks_pods => {}
+            Some(cause @ Cause::ShortRange { .. }) if is_per_pod => findings.push(Finding::new(metric, cause)),
+            Some(_) if is_cap || is_per_pod => {}
             // Request the full probe, which holds or corrects a number.
             Some(_) if !is_empty => autoscaler.memory.history.has_late_samples = true,
             Some(cause) => {

@@ -30,7 +30,7 @@ impl ReadinessLoss {
     }
 
     fn cause(&self) -> Option<Cause> {
-        self.within(LOOK_BACK, self.peak)
+        self.cause_within(LOOK_BACK, self.peak)
     }
 }
 
