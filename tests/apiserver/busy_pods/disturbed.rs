@@ -44,7 +44,7 @@ async fn r34_scale_down_waits_for_all_pods_while_two_replica_sets_have_pods() {
     let workers = Workers::deployment("busy-rollout", &[0, 1, 0, 0]).await;
     let env = &workers.env;
     let operator = stop_after_marking(&workers).await;
-    // All new pods exist, so R18 sees no rollout. They never count as available, so all old pods stay.
+    // The new pods never count as available, so all old pods stay.
     let rollout = json!({"spec": {
         "minReadySeconds": 3000, "progressDeadlineSeconds": 3600,
         "strategy": {"rollingUpdate": {"maxSurge": "100%", "maxUnavailable": 0}},
@@ -52,6 +52,10 @@ async fn r34_scale_down_waits_for_all_pods_while_two_replica_sets_have_pods() {
     }});
     let (api, parameters) = (env.api("Deployment"), PatchParams::default());
     api.patch("web", &parameters, &Patch::Merge(rollout)).await.unwrap();
+    env.wait_summary_mentions("web", &["old pods remain"]).await;
+    // R18 does not block the scale-down of a paused rollout.
+    let pause = Patch::Merge(json!({"spec": {"paused": true}}));
+    api.patch("web", &parameters, &pause).await.unwrap();
     env.wait_summary_mentions("web", &["5 pods", "ReplicaSet"]).await;
     env.restore_permissions(&scaling()).await;
     workers.wait_costs(&[]).await;
