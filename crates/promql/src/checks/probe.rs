@@ -253,12 +253,14 @@ impl Probe<'_> {
         Some(row("with_rate", &self.by("count", &[], &self.leaf.with_rate()?)))
     }
 
-    /// Returns the probe of the scrape targets none of whose current series has enough samples.
-    pub(crate) fn without_rate_text(&self) -> Option<String> {
+    /// Returns the probe of the scrape targets none of whose current series has enough samples. With the label
+    /// of `perPod`, it looks at each pod, because one scrape target can supply many, as cAdvisor does.
+    pub(crate) fn without_rate_text(&self, pod_label: Option<&str>) -> Option<String> {
         let leaf = self.leaf;
         let range = leaf.range?;
+        let supplier = Vec::from_iter(SCRAPE_TARGET.into_iter().chain(pod_label).map(label)).join(", ");
         let lacking = format!(
-            "(({}) unless on (job, instance) ({}))",
+            "(({}) unless on ({supplier}) ({}))",
             leaf.instant(NOW),
             leaf.alone().with_rate()?
         );

@@ -297,7 +297,8 @@ impl Store for Probes<'_> {
     }
 
     async fn without_rate(&self, scope: &Scope) -> Result<WithoutRate, Failure> {
-        let response = self.fetch(scope, |probe| probe.without_rate_text()).await?;
+        let pod_label = self.context.per_pod.as_ref().map(|labels| labels.pod.as_str());
+        let response = self.fetch(scope, |probe| probe.without_rate_text(pod_label)).await?;
         let rows = Rows::new(&response)?;
         Ok(WithoutRate {
             recent: rows.count("recent")?,

@@ -99,7 +99,7 @@ fn probes_of_the_readmes_query() {
         ("new_suppliers", probe.new_suppliers_text(SignedDuration::from_mins(2))),
         ("is_steady", probe.steady_text()),
         ("series_with_rate", probe.with_rate_text().unwrap()),
-        ("without_rate", probe.without_rate_text().unwrap()),
+        ("without_rate", probe.without_rate_text(None).unwrap()),
         (
             "corrected, for samples that are 30 s late",
             query.corrected(&late).unwrap(),
