@@ -101,21 +101,23 @@ async fn r26_pending_resize_does_not_change_the_utilization(
     assert_eq!(env.replicas("Deployment", "web").await, 4);
 }
 
-/// The pod uses 300m of CPU and has an overhead of 250m. Its container `app` requests 50m, and `proxy` requests
-/// nothing.
+/// The pod uses 300m of CPU. Its container `app` requests 50m, and `proxy` requests nothing. Before Kubernetes 1.38,
+/// the HPA adds the pod's overhead to these requests, and so reads too low.
 #[rstest]
-#[case::pod_level_cpu(json!({"cpu": "500m"}), 40)]
-#[case::only_pod_level_memory(json!({"memory": "1Gi"}), 100)]
+#[case::pod_level_cpu(json!({"cpu": "500m"}), "0", (60, 60))]
+#[case::only_pod_level_memory(json!({"memory": "1Gi"}), "0", (600, 600))]
+#[case::overhead(json!({"cpu": "500m"}), "250m", (40, 60))]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r26_operator_and_hpa_compute_the_same_utilization_from_pod_level_requests(
+async fn r26_utilization_from_pod_level_requests_is_the_hpas_without_the_overhead(
     #[case] pod_level: Value,
-    #[case] expected: u64,
+    #[case] overhead: &str,
+    #[case] (of_hpa, of_operator): (u64, u64),
 ) {
     let env = TestEnv::with_metrics_apis("pod-level").await;
     let class = json!({
         "apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": env.cluster_name()},
-        "handler": "sandbox", "overhead": {"podFixed": {"cpu": "250m"}},
+        "handler": "sandbox", "overhead": {"podFixed": {"cpu": overhead}},
     });
     env.create(&class.to_string()).await;
     let spec = json!({
@@ -140,6 +142,6 @@ async fn r26_operator_and_hpa_compute_the_same_utilization_from_pod_level_reques
         .await;
     assert_eq!(
         (hpa_utilization, wait_utilization(&env).await),
-        (expected, expected.to_string())
+        (of_hpa, of_operator.to_string())
     );
 }

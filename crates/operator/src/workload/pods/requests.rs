@@ -31,22 +31,22 @@ pub(super) fn containers(pod: &Value) -> Vec<Container> {
 }
 
 /// Returns the effective requests of a pod that has pod-level requests, and an empty map for any other pod. As in the
-/// HPA's `calculatePodLevelRequests`, the overhead is included, and a container without a request counts as 0.
+/// HPA of Kubernetes 1.38, the overhead is left out, and a container without a request counts as 0.
 pub(super) fn pod_level(pod: &Value) -> Requests {
     let desired = requests(&pod["spec"]);
     if desired.is_empty() {
         return desired;
     }
     // Use the pod-level requests from the status only during a resize. The kubelet derives the CPU value from the pod's
-    // cgroup, so it is rounded. It also already includes the pod overhead.
+    // cgroup, so it is rounded. It also includes the pod overhead.
     let mut actual = requests(&pod["status"]);
     actual.retain(|name, _| is_resizing(pod) && desired.contains_key(name));
-    let mut overhead = quantities(&pod["spec"]["overhead"]);
-    overhead.retain(|name, _| name != "cpu" || !actual.contains_key(name));
+    if let (Some(cpu), Some(overhead)) = (actual.get_mut("cpu"), quantities(&pod["spec"]["overhead"]).get("cpu")) {
+        *cpu = Quantity::from_nanos(cpu.nanos() - overhead.nanos()).or_zero_if_negative();
+    }
     let mut effective = aggregate(pod);
     effective.extend(desired);
     effective.extend(actual);
-    add(&mut effective, &overhead);
     effective
 }
 
@@ -164,9 +164,9 @@ mod tests {
 
     #[rstest]
     #[case::no_pod_level_request(json!({}), json!([]), "none")]
-    #[case::pod_level_cpu(json!({"cpu": "500m"}), json!([]), "750m")]
-    #[case::only_pod_level_memory(json!({"memory": "1Gi"}), json!([sidecar("proxy", "50m")]), "400m")]
-    #[case::a_larger_init_container(json!({"memory": "1Gi"}), json!([sidecar("a", "50m"), cpu("init", "600m"), sidecar("b", "50m")]), "900m")]
+    #[case::pod_level_cpu(json!({"cpu": "500m"}), json!([]), "500m")]
+    #[case::only_pod_level_memory(json!({"memory": "1Gi"}), json!([sidecar("proxy", "50m")]), "150m")]
+    #[case::a_larger_init_container(json!({"memory": "1Gi"}), json!([sidecar("a", "50m"), cpu("init", "600m"), sidecar("b", "50m")]), "650m")]
     fn r26_pod_level_requests_are_computed_like_the_hpa_does(
         #[case] requests: Value,
         #[case] init: Value,
@@ -180,10 +180,10 @@ mod tests {
     }
 
     #[rstest]
-    #[case::pending("PodResizePending", "True", "750m")]
-    #[case::in_progress("PodResizeInProgress", "True", "750m")]
-    #[case::finished("PodResizeInProgress", "False", "2.25")]
-    #[case::no_resize("Ready", "True", "2.25")]
+    #[case::pending("PodResizePending", "True", "500m")]
+    #[case::in_progress("PodResizeInProgress", "True", "500m")]
+    #[case::finished("PodResizeInProgress", "False", "2")]
+    #[case::no_resize("Ready", "True", "2")]
     fn r26_pod_level_requests_in_the_status_are_used_only_during_a_resize(
         #[case] condition: &str,
         #[case] is: &str,
