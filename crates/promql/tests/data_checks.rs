@@ -559,6 +559,7 @@ async fn r25_wake_check_rejects_only_queries_that_evidently_cannot_wake_the_targ
         .up("gone-0", (LONG_AGO, 20), true)
         .gauge("pushed", (LONG_AGO, NOW), 0.0)
         .gauge("queue:length:sum", (LONG_AGO, NOW), 0.0)
+        .gauge("pubsub_googleapis_com:subscription_backlog", (LONG_AGO, NOW), 0.0)
         .gauge(&of_pod("vllm:waiting", "redis-1"), (LONG_AGO, NOW), 0.0)
         .gauge(&of_pod("of_ended_pod", "web-5"), (LONG_AGO, 20), 1.0)
         // An earlier pod of the target, in a job that adds no pod label.
@@ -572,6 +573,9 @@ async fn r25_wake_check_rejects_only_queries_that_evidently_cannot_wake_the_targ
         ("sum(queue)", "Ok(None)"),
         ("sum(pushed)", "Ok(None)"),
         ("sum(vllm:waiting)", "Ok(None)"),
+        (r#"sum({"__name__"="pushed"})"#, "Ok(None)"),
+        ("sum(pubsub_googleapis_com:subscription_backlog)", "Ok(None)"),
+        (r#"sum({"__name__"="queue:length:sum"})"#, "recording rule"),
         ("sum(queue) + (sum(load) or vector(0))", "Ok(None)"),
         ("sum(mistyped)", "Ok(Some(NeverSeen"),
         ("sum(load)", "own pods"),

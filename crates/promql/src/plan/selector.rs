@@ -41,7 +41,7 @@ impl Selector {
         };
         // `timestamp()` and `count_over_time()` drop the metric name. Two metrics with equal labels would then collide,
         // and Prometheus would reject the whole probe ("vector cannot contain metrics with the same labelset").
-        if name.is_none() && !matchers.matchers.iter().any(names_one_metric) {
+        if name.is_none() && !matchers.matchers.iter().any(|it| names_one_metric(it, query)) {
             return Err(PlanError::NoMetricName {
                 selector: written.text(),
             });
@@ -62,9 +62,10 @@ impl Selector {
     }
 
     /// Returns whether a series comes from a recording rule: its name has a colon, and its `instance` label is empty.
+    /// Google Cloud Monitoring's own metrics look the same.
     pub fn is_recorded(&self, instance: &str) -> bool {
-        let matcher = self.matchers.iter().find(|matcher| matcher.starts_with(METRIC_NAME));
-        instance.is_empty() && matcher.unwrap_or(&self.name).contains(':')
+        let name = self.metric_name();
+        instance.is_empty() && name.contains(':') && !name.contains("_googleapis_com:")
     }
 
     /// Returns the metric's name, also if it is written as `{__name__="name"}`.
@@ -109,13 +110,21 @@ impl Selector {
 
 /// Prints a matcher with the user's original strings in place of the placeholders.
 fn written(matcher: &Matcher, query: &MaskedQuery<'_>) -> String {
-    let Matcher { op, name, value } = matcher;
-    let name = query.literal(name).unwrap_or(name);
-    format!("{name}{op}{}", query.literal(value).unwrap_or_default())
+    let value = query.literal(&matcher.value).unwrap_or_default();
+    format!("{}{}{value}", label_name(matcher, query), matcher.op)
 }
 
-fn names_one_metric(matcher: &Matcher) -> bool {
-    matcher.name == METRIC_NAME && matcher.op == MatchOp::Equal
+/// Returns a matcher's label name as the user wrote it. The exception is `__name__`, which loses any quotes.
+fn label_name<'a>(matcher: &'a Matcher, query: &MaskedQuery<'a>) -> &'a str {
+    match query.literal(&matcher.name) {
+        Some(quoted) if quoted.trim_matches(['"', '\'', '`']) == METRIC_NAME => METRIC_NAME,
+        Some(quoted) => quoted,
+        None => &matcher.name,
+    }
+}
+
+fn names_one_metric(matcher: &Matcher, query: &MaskedQuery<'_>) -> bool {
+    label_name(matcher, query) == METRIC_NAME && matcher.op == MatchOp::Equal
 }
 
 /// Returns the `offset` modifier with a leading space, or an empty string for a zero offset.
