@@ -609,6 +609,8 @@ async fn r2_unready_replicas_lock_unless_the_series_name_other_pods() {
         ("otlp", r#"{k8s_pod_name="web-0"}"#, true),
         ("older", r#"{kubernetes_pod_name="web-0"}"#, true),
         ("collected", r#"{pod="collector-0",k8s_pod_name="web-0"}"#, true),
+        ("relayed", r#"{pod="exporter-0",exported_pod="web-0"}"#, true),
+        ("foreign_relayed", r#"{pod="exporter-0",exported_pod="db-0"}"#, false),
         ("unnamed", r#"{job="rules"}"#, true),
         ("foreign", r#"{pod="ingress-0"}"#, false),
         ("foreign_otlp", r#"{k8s_pod_name="ingress-0"}"#, false),

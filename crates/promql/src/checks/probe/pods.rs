@@ -10,8 +10,9 @@ use crate::pod_names::PodNames;
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Pick, PodLabels};
 
-/// The labels that name a pod in the Prometheus Operator, in OTLP, and in older scrape configurations.
-const POD_LABELS: [&str; 3] = ["pod", "k8s_pod_name", "kubernetes_pod_name"];
+/// The labels that name a pod in the Prometheus Operator, in OTLP, and in older scrape configurations. If an exporter
+/// relays a pod's series, Prometheus renames their `pod` to `exported_pod`.
+const POD_LABELS: [&str; 4] = ["pod", "exported_pod", "k8s_pod_name", "kubernetes_pod_name"];
 
 /// A filter for the series of the target's pods, by a pod label and a namespace label.
 #[derive(Debug)]
