@@ -14,6 +14,9 @@ const HASH: &str = "[bcdf4-9]{1,10}";
 /// `k8s.io/apiserver/pkg/storage/names`).
 const KEPT: usize = 58;
 
+/// The maximum length of a list of pod names. A probe contains it up to five times, and VictoriaMetrics accepts 16 KiB.
+const MAX_LIST_BYTES: usize = 2 << 10;
+
 /// The pattern of a workload's pod names, as an anchored regular expression (RE2).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodNames(pub(crate) String);
@@ -56,9 +59,17 @@ impl PodNames {
         Self(format!("{}{RANDOM}", escaped(&kept)))
     }
 
-    /// Returns a pattern that matches exactly these pod names.
-    pub fn for_pods<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
-        Self(names.into_iter().map(escaped).collect::<Vec<String>>().join("|"))
+    /// Returns a pattern that matches exactly these pod names. If that is too long for a probe, it matches their common
+    /// prefix, up to its last hyphen. Returns `None` if they have no such prefix either.
+    pub fn for_pods(names: &[&str]) -> Option<Self> {
+        let list = Vec::from_iter(names.iter().copied().map(escaped)).join("|");
+        if list.len() <= MAX_LIST_BYTES {
+            return Some(Self(list));
+        }
+        let first = names.first()?;
+        let mut prefixes = first.rmatch_indices('-').map(|(at, _)| &first[..=at]);
+        let prefix = prefixes.find(|prefix| names.iter().all(|name| name.starts_with(prefix)))?;
+        Some(Self(format!("{}.+", escaped(prefix))))
     }
 
     /// Returns whether a workload's name is so long that its pod names truncate it. The pattern may then also match the

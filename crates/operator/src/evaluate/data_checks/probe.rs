@@ -160,5 +160,5 @@ fn name_pattern(seen: &Seen) -> Option<PodNames> {
 /// Returns the names of the target's current pods, if the operator watches them anyway.
 fn watched_names(seen: &Seen) -> Option<PodNames> {
     let pods = seen.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
-    Some(PodNames::for_pods(pods.iter().map(|pod| pod.name.as_str())))
+    PodNames::for_pods(&Vec::from_iter(pods.iter().map(|pod| pod.name.as_str())))
 }

@@ -150,6 +150,35 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
 }
 
 #[test]
+fn probes_fit_the_16_kib_limit_of_victoria_metrics_for_any_number_of_pods() {
+    let plan = QueryPlan::new(&format!(r#"sum(m{{a="{}"}})"#, "x".repeat(590))).unwrap();
+    for count in [1, 75, 76, 200, 5000] {
+        let names = Vec::from_iter((0..count).map(|pod| format!("collector-7d9f8b6c5{}-{pod:05}", pod % 2)));
+        let names = Vec::from_iter(names.iter().map(String::as_str));
+        let context = ProbeContext {
+            pod_names: PodNames::for_pods(&names),
+            ..ProbeContext::new(LOOKBACK_DELTA)
+        };
+        let own = OwnPods::new(&context).unwrap();
+        assert!(names.iter().all(|pod| own.contains("", pod)) && !own.contains("", "collectors-0"));
+        let probe = Probe {
+            leaf: &plan.leaves[0],
+            look_back: plan.look_back,
+            own_pods: Some(&own),
+            jobs: &jobs("web"),
+            group: None,
+        };
+        for text in [
+            probe.current_text(),
+            probe.maybe_own_text(HISTORY).unwrap(),
+            probe.scrapes_text().unwrap() + &probe.known_scrapes_text(HISTORY).unwrap(),
+        ] {
+            assert!(text.len() < 16 << 10, "{count} pods: {} bytes", text.len());
+        }
+    }
+}
+
+#[test]
 fn r2_probe_lists_the_instances_that_are_down_or_else_their_jobs_or_else_nothing() {
     let matchers = |instances: usize, jobs: usize| {
         let target = |number| ScrapeTarget {
@@ -209,7 +238,10 @@ fn pod_name_pattern_depends_on_the_workload_kind() {
         ),
         (PodNames::for_replica_set("web-5d9"), format!("web-5d9-{random}")),
         (PodNames::for_stateful_set("my.db"), r"my\.db-[0-9]+".to_owned()),
-        (PodNames::for_pods(["web-0", "my.db-1"]), r"web-0|my\.db-1".to_owned()),
+        (
+            PodNames::for_pods(&["web-0", "my.db-1"]).unwrap(),
+            r"web-0|my\.db-1".to_owned(),
+        ),
     ] {
         assert_eq!(names, PodNames(expected));
     }
