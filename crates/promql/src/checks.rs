@@ -17,6 +17,7 @@
 //! |---|---|---|---|
 //! | `jobs.rs` | before `current`, once in five minutes | which jobs had series (6 h), and how many scrape targets they have | the other probes read `up` only for these jobs |
 //! | `current` | before a change; for an empty or NaN result | the series' count, ages and pods; which scrape targets are down, and if any, whether they had series (6 h) | stale samples block scaling; a down target holds |
+//! | `namesakes.rs` | if a scrape target is down, and one with its `job` and `instance` is up | their other labels | only the one that had the series counts |
 //! | `range` | before a change; again, shifted, if samples are late | the sample counts in the range, now and earlier | a range that is not full holds; gives the scrape interval |
 //! | `past_pods` | if no series names a pod of the target, or pushed ones are lacking | which pods had series (6 h) | pods that fell silent count as fully loaded |
 //! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |

@@ -57,7 +57,8 @@ pub struct Labels {
 }
 
 impl Labels {
-    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+    /// Returns the name and the value of each label.
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.ends.iter().scan(0, |start, &[name, value]| {
             let start = std::mem::replace(start, value);
             Some((&self.text[start..name], &self.text[name..value]))

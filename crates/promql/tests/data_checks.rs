@@ -169,6 +169,56 @@ async fn r2_scrape_target_is_not_data_loss_if_scraped_elsewhere_or_down_for_hour
     source.both_are("Fresh", &context("worker", 2)).await;
 }
 
+/// The label that tells the scrape targets apart is `metrics_path` in kube-prometheus, and `namespace` on GKE.
+#[tokio::test]
+async fn r2_scrape_target_is_not_mistaken_for_another_with_the_same_job_and_instance() {
+    let (all_along, until_recently) = ((LONG_AGO, NOW), (LONG_AGO, 10));
+    // Each case has the `up` values of the scrape targets a and b, and those that had the series.
+    let cases = [
+        ("failed", [false, true], "a", "Partial TargetDown"),
+        ("other_failed", [true, false], "a", "Fresh"),
+        ("pair", [true, false], "ab", "Fresh"),
+        ("pair_failed", [false, false], "ab", "Partial TargetDown"),
+    ];
+    let mut store = Store::default();
+    for (job, are_up, had, _) in cases {
+        let series = |metric, node, which| format!(r#"{metric}{{job="{job}",instance="{node}",which="{which}"}}"#);
+        for (which, is_up) in ['a', 'b'].into_iter().zip(are_up) {
+            store = store.gauge(&series("up", "one", which), all_along, 1.0);
+            store = store.gauge(&series("up", "two", which), all_along, f64::from(is_up));
+        }
+        for which in had.chars() {
+            store = store.gauge(&series("load", "one", which), all_along, 1.0);
+            store = store.gauge(&series("load", "two", which), until_recently, 1.0);
+        }
+    }
+    let source = store.start().await;
+    for (job, _, _, expected) in cases {
+        let query = format!(r#"sum(load{{job="{job}"}})"#);
+        let checked = source.check(&query, &context("worker", 2)).await;
+        assert_eq!(outcome(&checked), expected, "{job}: {checked:?}");
+    }
+}
+
+#[tokio::test]
+async fn r2_rate_waits_for_a_full_range_after_an_outage_beside_a_healthy_namesake() {
+    let series = |metric, node, path| format!(r#"{metric}{{job="kubelet",instance="{node}",metrics_path="{path}"}}"#);
+    let (all_along, before, after) = ((60, NOW), (60, 25), (2, NOW));
+    let (cpu, up) = (series("cpu", "two", "/cadvisor"), series("up", "two", "/cadvisor"));
+    let store = Store::default()
+        .counter(&series("cpu", "one", "/cadvisor"), all_along)
+        .gauge(&series("up", "one", "/cadvisor"), all_along, 1.0)
+        .gauge(&series("up", "two", "/metrics"), all_along, 1.0)
+        .counter(&cpu, before)
+        .gauge(&up, before, 1.0)
+        .gauge(&up, (24, 3), 0.0)
+        .counter(&cpu, after)
+        .gauge(&up, after, 1.0);
+    let source = store.start().await;
+    let checked = source.check("sum(rate(cpu[15m]))", &context("worker", 2)).await;
+    assert_eq!(outcome(&checked), "Partial RangeNotFull", "{checked:?}");
+}
+
 #[tokio::test]
 async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     let source = two_pods().failed("web-2", (LONG_AGO, 10)).start().await;

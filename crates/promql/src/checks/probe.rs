@@ -16,18 +16,22 @@ use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
 
 mod interval;
+mod namesakes;
 mod pods;
 mod rows;
 mod up;
 
 pub(crate) use interval::scrape_intervals;
+use namesakes::NAMESAKES;
+pub(crate) use namesakes::Namesakes;
 pub(crate) use pods::{OwnPods, matchers, per_pod_matchers};
 use rows::{ROW, SAMPLES, malformed};
 pub(crate) use rows::{Row, Rows, row};
 pub(crate) use up::{JOBS, Jobs};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
-/// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group.
+/// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group. Its value
+/// is the share of the [`Namesakes`] that are up, or at least 1 if an exporter reports that its backend is down.
 const DOWN: &str = "down";
 
 /// The maximum length of a matcher that lists scrape targets. A probe contains it twice.
@@ -78,11 +82,10 @@ impl Probe<'_> {
             row("suppliers", &suppliers(NOW)),
             row("suppliers_before", &suppliers(self.look_back)),
         ];
-        let mut down = Vec::new();
+        let mut down = Vec::from_iter(self.without_backend(NOW));
         if !self.jobs.has_many_targets {
-            down.push(self.unreachable(NOW));
+            down.push(self.any_unreachable());
         }
-        down.extend(self.without_backend(NOW));
         if !down.is_empty() {
             rows.push(row(DOWN, &down.join(" or ")));
         }
@@ -95,7 +98,7 @@ impl Probe<'_> {
     /// Returns the probe of the scrape targets that are down, which [`Self::current_text`] leaves out for large jobs.
     /// It is the same for all selectors of these jobs.
     pub(crate) fn down_text(&self) -> String {
-        row(DOWN, &self.unreachable(NOW))
+        row(DOWN, &self.any_unreachable())
     }
 
     /// Returns the labels that select the rows of a shared probe that concern every group.
@@ -111,7 +114,7 @@ impl Probe<'_> {
         if newest.is_none() && series > 0 {
             return Err(malformed());
         }
-        let without_backend = rows.named(DOWN).filter(|row| row.number > 0.0);
+        let without_backend = rows.named(DOWN).filter(|row| row.number >= 1.0);
         Ok(Current {
             series,
             newest,
@@ -148,8 +151,22 @@ impl Probe<'_> {
         row("has", &self.by("count", &SCRAPE_TARGET, &series))
     }
 
-    /// Returns the probe of the scrape targets that had series with these matchers within `span`.
-    pub(crate) fn had_series_text(&self, matchers: &[String], span: SignedDuration) -> String {
+    /// Returns the probe of the [`Namesakes`], if `rows` has a scrape target that is down beside one that is up.
+    pub(crate) fn namesakes_text(&self, rows: &Rows<'_>) -> Option<String> {
+        let is_mixed = |row: &&Row<'_>| row.number > 0.0 && row.number < 1.0;
+        let names: BTreeSet<_> = rows.named(DOWN).filter(is_mixed).map(Row::target).collect();
+        if names.is_empty() {
+            return None;
+        }
+        let matchers = self.jobs.matcher.iter().cloned().chain(Self::matchers_for(&names));
+        let matchers = Vec::from_iter(matchers).join(",");
+        let up = format!("up{{{matchers}}}{}", offset_text(self.leaf.offset));
+        Some(row(NAMESAKES, &format!("{up} and on (job, instance) ({up} == 0)")))
+    }
+
+    /// Returns the probe of the scrape targets that had series with these matchers within `span`. The results keep
+    /// `labels` too.
+    pub(crate) fn had_series_text(&self, matchers: &[String], labels: &BTreeSet<&str>, span: SignedDuration) -> String {
         let leaf = self.leaf.within(matchers);
         let mut had = leaf.function_over_range("last_over_time", span, NOW);
         // When a scrape target goes down, the series that its series were joined with may end too. So also evaluate the
@@ -157,17 +174,20 @@ impl Probe<'_> {
         if leaf.is_joined() {
             had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
         }
-        row("had", &self.by("count", &SCRAPE_TARGET, &had))
+        let labels = Vec::from_iter(labels.iter().copied().chain(SCRAPE_TARGET));
+        row("had", &self.by("count", &labels, &had))
     }
 
     /// Reads the results of [`Self::has_series_text`] and [`Self::had_series_text`], and keeps only those scrape targets
     /// that are down and had series.
-    pub(crate) fn confirm_down(current: &mut Current, rows: &Rows<'_>) {
+    pub(crate) fn confirm_down(current: &mut Current, rows: &Rows<'_>, namesakes: &Namesakes<'_>) {
         let had: BTreeSet<_> = rows.named("had").map(Row::target).collect();
         let has: BTreeSet<_> = rows.named("has").map(Row::target).collect();
+        let scraped = rows.named("had").filter(|series| namesakes.is_scraped(series));
+        let scraped = &scraped.map(Row::target).collect() - &current.without_backend;
         // An exporter that still has series has lost no data, even if its gauge is 0.
         let still_exporting = &current.without_backend & &has;
-        current.down = &(&current.down & &had) - &still_exporting;
+        current.down = &(&current.down & &had) - &(&scraped | &still_exporting);
         current.without_backend = &current.without_backend & &current.down;
     }
 
@@ -436,12 +456,13 @@ impl Probe<'_> {
     /// Returns PromQL for the scrape targets that are down. The value is 0 if no Prometheus behind the source could
     /// scrape the target, and above 0 if its exporter reports that its backend is down.
     fn down(&self, ago: SignedDuration) -> String {
-        let parts = [self.unreachable(ago)].into_iter().chain(self.without_backend(ago));
+        let unreachable = format!("max by (job, instance) ({}) == 0", self.up(ago));
+        let parts = [unreachable].into_iter().chain(self.without_backend(ago));
         format!("({})", parts.collect::<Vec<_>>().join(" or "))
     }
 
-    fn unreachable(&self, ago: SignedDuration) -> String {
-        format!("max by (job, instance) ({}) == 0", self.up(ago))
+    fn any_unreachable(&self) -> String {
+        format!("avg by (job, instance) ({}) < 1", self.up(NOW))
     }
 
     fn without_backend(&self, ago: SignedDuration) -> Option<String> {
@@ -465,7 +486,8 @@ impl Probe<'_> {
         let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
         let down = down_as_it_began(range).map(|ago| self.down(ago)).join(" and ");
         // A scrape target that fails or vanishes just after the start of the range was still up at that time.
-        let stayed_up = format!("{} == 1 and {} == 1", self.up(range), self.up(range - range / 4));
+        let all_up = |ago| format!("min by (job, instance) ({}) == 1", self.up(ago));
+        let stayed_up = format!("{} and {}", all_up(range), all_up(range - range / 4));
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
         let had = self.at_any_of(&earlier);
         let resumed = format!("({in_range} unless on (job, instance) ({active})) {AND_SAME_SERIES} ({had})");

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use super::jobs::{current_jobs_text, job_names, other_jobs_text};
-use super::probe::{Jobs, OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
+use super::probe::{Jobs, Namesakes, OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
 use super::{Checked, HISTORY, ProbeContext, Store};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
@@ -205,7 +205,7 @@ impl<'a> Probes<'a> {
             scope.with_rate = Some(rows.count("with_rate")?);
         }
         let mut current = self.probe(&scope).current(&rows)?;
-        self.confirm_down(&scope, &mut current).await?;
+        self.confirm_down(&scope, &rows, &mut current).await?;
         Ok((scope, current))
     }
 
@@ -241,15 +241,21 @@ impl<'a> Probes<'a> {
     }
 
     /// Keeps only those scrape targets in `current` that are down and had series in `scope`.
-    async fn confirm_down(&self, scope: &Scope, current: &mut Current) -> Result<(), Failure> {
+    async fn confirm_down(&self, scope: &Scope, rows: &Rows<'_>, current: &mut Current) -> Result<(), Failure> {
         if current.down.is_empty() {
             return Ok(());
         }
+        let mut up = Vec::new();
+        if let Some(text) = self.probe(scope).namesakes_text(rows) {
+            up.push(self.send(RequestKind::Probe, &text.into()).await?);
+        }
+        let up = Rows::of_all(&up)?;
+        let namesakes = Namesakes::new(&up);
         let filter = Probe::matchers_for(&current.down);
         let has = |probe: Probe<'_>| Some(probe.has_series_text(&filter));
-        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, span));
+        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, &namesakes.labels, span));
         let responses = self.fetch_with_past(scope, has, had).await?;
-        Probe::confirm_down(current, &Rows::of_all(&responses)?);
+        Probe::confirm_down(current, &Rows::of_all(&responses)?, &namesakes);
         Ok(())
     }
 

@@ -1,5 +1,6 @@
 //! Backfills past samples into a new Prometheus, using blocks that promtool creates from `OpenMetrics` text.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;
@@ -64,20 +65,14 @@ pub(super) async fn write(options: &PrometheusOptions, directory: &Path, data: &
     ))
 }
 
-/// Renders the samples as `OpenMetrics` text, which requires the series of one metric to be adjacent.
+/// Renders the samples as `OpenMetrics` text, which requires the series of one metric to be adjacent. A series with
+/// gaps has several histories.
 fn open_metrics(options: &PrometheusOptions, now: Duration) -> String {
-    let by_series: BTreeMap<(&str, &str), &History> = options
-        .history
-        .iter()
-        .map(|history| {
-            (
-                history
-                    .series
-                    .split_at(history.series.find('{').unwrap_or(history.series.len())),
-                history,
-            )
-        })
-        .collect();
+    let mut by_series = BTreeMap::new();
+    for history in &options.history {
+        let name_length = history.series.find('{').unwrap_or(history.series.len());
+        by_series.insert((history.series.split_at(name_length), Reverse(history.ago)), history);
+    }
     let mut text = String::new();
     for History { series, ago, samples } in by_series.values() {
         for (age, value) in samples {

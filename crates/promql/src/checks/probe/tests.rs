@@ -83,7 +83,10 @@ fn probes_of_the_readmes_query() {
         ("current", probe.current_text()),
         ("range", probe.range_text()),
         ("current, if a scrape target is down", probe.has_series_text(&of_down)),
-        ("the same, 6 h", probe.had_series_text(&of_down, HISTORY)),
+        (
+            "the same, 6 h",
+            probe.had_series_text(&of_down, &BTreeSet::new(), HISTORY),
+        ),
         ("current, if the jobs are large", probe.down_text()),
         ("past_pods, 6 h", probe.past_pods_text(HISTORY).unwrap()),
         ("scrapes", probe.scrapes_text().unwrap()),
@@ -142,7 +145,7 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
             probe.range_text(),
             probe.steady_text(),
             probe.resumed_text().unwrap(),
-            probe.has_series_text(&list) + &probe.had_series_text(&list, HISTORY),
+            probe.has_series_text(&list) + &probe.had_series_text(&list, &BTreeSet::new(), HISTORY),
         ] {
             assert!(text.len() < 16 << 10, "{} bytes", text.len());
         }
