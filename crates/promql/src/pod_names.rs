@@ -1,5 +1,7 @@
 //! The patterns by which controllers name a workload's pods.
 
+use std::collections::BTreeSet;
+
 use crate::quoting::{escaped, label, quoted};
 
 /// The pattern of the random suffix that the API server adds to a generated name (`alphanums` in
@@ -14,8 +16,9 @@ const HASH: &str = "[bcdf4-9]{1,10}";
 /// `k8s.io/apiserver/pkg/storage/names`).
 const KEPT: usize = 58;
 
-/// The maximum length of a list of pod names. A probe contains it up to five times, and VictoriaMetrics accepts 16 KiB.
-const MAX_LIST_BYTES: usize = 2 << 10;
+/// The maximum length of a list of pod names. A probe of a query with `perPod` repeats it a dozen times, and
+/// VictoriaMetrics accepts 16 KiB.
+const MAX_LIST_BYTES: usize = 256;
 
 /// The pattern of a workload's pod names, as an anchored regular expression (RE2).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,17 +62,20 @@ impl PodNames {
         Self(format!("{}{RANDOM}", escaped(&kept)))
     }
 
-    /// Returns a pattern that matches exactly these pod names. If that is too long for a probe, it matches their common
-    /// prefix, up to its last hyphen. Returns `None` if they have no such prefix either.
+    /// Returns a pattern that matches exactly these pod names. If that is too long for a probe, any text matches after
+    /// their last hyphen. Returns `None` if that is still too long.
     pub fn for_pods(names: &[&str]) -> Option<Self> {
-        let list = Vec::from_iter(names.iter().copied().map(escaped)).join("|");
-        if list.len() <= MAX_LIST_BYTES {
-            return Some(Self(list));
+        let exact = Vec::from_iter(names.iter().copied().map(escaped)).join("|");
+        if exact.len() <= MAX_LIST_BYTES {
+            return Some(Self(exact));
         }
-        let first = names.first()?;
-        let mut prefixes = first.rmatch_indices('-').map(|(at, _)| &first[..=at]);
-        let prefix = prefixes.find(|prefix| names.iter().all(|name| name.starts_with(prefix)))?;
-        Some(Self(format!("{}.+", escaped(prefix))))
+        let widened = |name: &&str| match name.rsplit_once('-') {
+            Some((prefix, _)) => format!("{}-[^-]+", escaped(prefix)),
+            None => escaped(name),
+        };
+        let patterns: BTreeSet<String> = names.iter().map(widened).collect();
+        let pattern = Vec::from_iter(patterns).join("|");
+        (pattern.len() <= MAX_LIST_BYTES).then_some(Self(pattern))
     }
 
     /// Returns whether a workload's name is so long that its pod names truncate it. The pattern may then also match the

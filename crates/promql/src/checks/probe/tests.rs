@@ -7,7 +7,7 @@ use crate::checks::jobs::{current_jobs_text, other_jobs_text};
 use crate::checks::{HISTORY, ProbeContext, timing};
 use crate::plan::{Adjustment, Correction, QueryPlan};
 use crate::pod_names::PodNames;
-use crate::response::{Value, parse};
+use crate::response::{PodLabels, Value, parse};
 
 fn jobs(name: &str) -> Jobs {
     Jobs {
@@ -154,18 +154,20 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
 
 #[test]
 fn probes_fit_the_16_kib_limit_of_victoria_metrics_for_any_number_of_pods() {
-    let plan = QueryPlan::new(&format!(r#"sum(m{{a="{}"}})"#, "x".repeat(590))).unwrap();
-    for count in [1, 75, 76, 200, 5000] {
+    let plan = QueryPlan::new(&format!(r#"rate(m{{a="{}"}}[5m])"#, "x".repeat(300))).unwrap();
+    for count in [1, 9, 10, 200, 5000] {
         let names = Vec::from_iter((0..count).map(|pod| format!("collector-7d9f8b6c5{}-{pod:05}", pod % 2)));
         let names = Vec::from_iter(names.iter().map(String::as_str));
         let context = ProbeContext {
             pod_names: PodNames::for_pods(&names),
+            per_pod: Some(PodLabels::default()),
             ..ProbeContext::new(LOOKBACK_DELTA)
         };
         let own = OwnPods::new(&context).unwrap();
-        assert!(names.iter().all(|pod| own.contains("", pod)) && !own.contains("", "collectors-0"));
+        assert!(names.iter().all(|pod| own.contains("", pod)));
+        assert!(!own.contains("", "collector-canary-7d9f8b6c50-00000"));
         let probe = Probe {
-            leaf: &plan.leaves[0],
+            leaf: &plan.leaves[0].within(&per_pod_matchers(&context)[0]),
             look_back: plan.look_back,
             own_pods: Some(&own),
             jobs: &jobs("web"),
@@ -173,6 +175,8 @@ fn probes_fit_the_16_kib_limit_of_victoria_metrics_for_any_number_of_pods() {
         };
         for text in [
             probe.current_text(),
+            probe.resumed_text().unwrap(),
+            probe.replaced_text(20).unwrap(),
             probe.maybe_own_text(HISTORY).unwrap(),
             probe.scrapes_text().unwrap() + &probe.known_scrapes_text(HISTORY).unwrap(),
         ] {
