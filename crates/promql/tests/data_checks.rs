@@ -213,10 +213,18 @@ async fn r2_rate_waits_for_a_full_range_after_an_outage_beside_a_healthy_namesak
         .gauge(&up, before, 1.0)
         .gauge(&up, (24, 3), 0.0)
         .counter(&cpu, after)
-        .gauge(&up, after, 1.0);
+        .gauge(&up, after, 1.0)
+        .gauge(&series("up", "three", "/cadvisor"), all_along, 1.0)
+        .gauge(&series("up", "three", "/metrics"), all_along, 0.0)
+        .counter(&series("rare", "one", "/cadvisor"), all_along)
+        .counter(&series("rare", "three", "/cadvisor"), before)
+        .counter(&series("rare", "three", "/cadvisor"), after);
     let source = store.start().await;
     let checked = source.check("sum(rate(cpu[15m]))", &context("worker", 2)).await;
     assert_eq!(outcome(&checked), "Partial RangeNotFull", "{checked:?}");
+    // The scrape target of these series stayed up, and its namesake is down for good.
+    let checked = source.check("sum(rate(rare[15m]))", &context("worker", 2)).await;
+    assert_eq!(outcome(&checked), "Fresh", "{checked:?}");
 }
 
 #[tokio::test]

@@ -36,7 +36,7 @@ const DOWN: &str = "down";
 
 /// The maximum length of a matcher that lists scrape targets. A probe contains it twice.
 const MAX_LIST_BYTES: usize = 3 << 10;
-/// The maximum length of a matcher for `up` series, which a probe can contain six times.
+/// The maximum length of a matcher for `up` series, which a probe can contain eight times.
 const MAX_SHORT_LIST_BYTES: usize = MAX_LIST_BYTES / 3;
 
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
@@ -151,17 +151,16 @@ impl Probe<'_> {
         row("has", &self.by("count", &SCRAPE_TARGET, &series))
     }
 
-    /// Returns the probe of the [`Namesakes`], if `rows` has a scrape target that is down beside one that is up.
-    pub(crate) fn namesakes_text(&self, rows: &Rows<'_>) -> Option<String> {
+    /// Returns the scrape targets in `rows` that are down beside one of their [`Namesakes`] that is up.
+    pub(crate) fn with_healthy_namesake(rows: &Rows<'_>) -> BTreeSet<ScrapeTarget> {
         let is_mixed = |row: &&Row<'_>| row.number > 0.0 && row.number < 1.0;
-        let names: BTreeSet<_> = rows.named(DOWN).filter(is_mixed).map(Row::target).collect();
-        if names.is_empty() {
-            return None;
-        }
-        let matchers = self.jobs.matcher.iter().cloned().chain(Self::matchers_for(&names));
-        let matchers = Vec::from_iter(matchers).join(",");
-        let up = format!("up{{{matchers}}}{}", offset_text(self.leaf.offset));
-        Some(row(NAMESAKES, &format!("{up} and on (job, instance) ({up} == 0)")))
+        rows.named(DOWN).filter(is_mixed).map(Row::target).collect()
+    }
+
+    /// Returns the probe of the [`Namesakes`] with these matchers.
+    pub(crate) fn namesakes_text(&self, matchers: &[String]) -> String {
+        let matchers = Vec::from_iter(self.jobs.matcher.iter().chain(matchers).cloned()).join(",");
+        row(NAMESAKES, &format!("up{{{matchers}}}{}", offset_text(self.leaf.offset)))
     }
 
     /// Returns the probe of the scrape targets that had series with these matchers within `span`. The results keep
@@ -180,14 +179,12 @@ impl Probe<'_> {
 
     /// Reads the results of [`Self::has_series_text`] and [`Self::had_series_text`], and keeps only those scrape targets
     /// that are down and had series.
-    pub(crate) fn confirm_down(current: &mut Current, rows: &Rows<'_>, namesakes: &Namesakes<'_>) {
+    pub(crate) fn confirm_down(current: &mut Current, rows: &Rows<'_>) {
         let had: BTreeSet<_> = rows.named("had").map(Row::target).collect();
         let has: BTreeSet<_> = rows.named("has").map(Row::target).collect();
-        let scraped = rows.named("had").filter(|series| namesakes.is_scraped(series));
-        let scraped = &scraped.map(Row::target).collect() - &current.without_backend;
         // An exporter that still has series has lost no data, even if its gauge is 0.
         let still_exporting = &current.without_backend & &has;
-        current.down = &(&current.down & &had) - &(&scraped | &still_exporting);
+        current.down = &(&current.down & &had) - &still_exporting;
         current.without_backend = &current.without_backend & &current.down;
     }
 
@@ -486,8 +483,10 @@ impl Probe<'_> {
         let (in_range, at_start) = (samples(range, NOW), samples(range / 4, range - range / 4));
         let down = down_as_it_began(range).map(|ago| self.down(ago)).join(" and ");
         // A scrape target that fails or vanishes just after the start of the range was still up at that time.
-        let all_up = |ago| format!("min by (job, instance) ({}) == 1", self.up(ago));
-        let stayed_up = format!("{} and {}", all_up(range), all_up(range - range / 4));
+        let stayed_up = format!("{} == 1 and {} == 1", self.up(range), self.up(range - range / 4));
+        // That `up` may be a namesake's, while the scrape target of the series was down and has recovered.
+        let recovered = format!("{} == 0 and {} == 1", self.up(range), self.up(NOW));
+        let stayed_up = format!("({stayed_up}) unless on (job, instance) ({recovered})");
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
         let had = self.at_any_of(&earlier);
         let resumed = format!("({in_range} unless on (job, instance) ({active})) {AND_SAME_SERIES} ({had})");

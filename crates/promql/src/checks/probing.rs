@@ -205,7 +205,12 @@ impl<'a> Probes<'a> {
             scope.with_rate = Some(rows.count("with_rate")?);
         }
         let mut current = self.probe(&scope).current(&rows)?;
-        self.confirm_down(&scope, &rows, &mut current).await?;
+        self.confirm_down(&scope, &mut current).await?;
+        let doubtful = &(&current.down - &current.without_backend) & &Probe::with_healthy_namesake(&rows);
+        if !doubtful.is_empty() {
+            let scraped = Box::pin(self.scraped_among(&scope, &doubtful)).await?;
+            current.down = &current.down - &scraped;
+        }
         Ok((scope, current))
     }
 
@@ -241,22 +246,32 @@ impl<'a> Probes<'a> {
     }
 
     /// Keeps only those scrape targets in `current` that are down and had series in `scope`.
-    async fn confirm_down(&self, scope: &Scope, rows: &Rows<'_>, current: &mut Current) -> Result<(), Failure> {
+    async fn confirm_down(&self, scope: &Scope, current: &mut Current) -> Result<(), Failure> {
         if current.down.is_empty() {
             return Ok(());
         }
-        let mut up = Vec::new();
-        if let Some(text) = self.probe(scope).namesakes_text(rows) {
-            up.push(self.send(RequestKind::Probe, &text.into()).await?);
-        }
-        let up = Rows::of_all(&up)?;
-        let namesakes = Namesakes::new(&up);
         let filter = Probe::matchers_for(&current.down);
         let has = |probe: Probe<'_>| Some(probe.has_series_text(&filter));
-        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, &namesakes.labels, span));
+        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, &BTreeSet::new(), span));
         let responses = self.fetch_with_past(scope, has, had).await?;
-        Probe::confirm_down(current, &Rows::of_all(&responses)?, &namesakes);
+        Probe::confirm_down(current, &Rows::of_all(&responses)?);
         Ok(())
+    }
+
+    /// Returns those of `targets` whose series in `scope` come from a namesake that is up.
+    async fn scraped_among(
+        &self,
+        scope: &Scope,
+        targets: &BTreeSet<ScrapeTarget>,
+    ) -> Result<BTreeSet<ScrapeTarget>, Failure> {
+        let filter = Probe::matchers_for(targets);
+        let text = self.probe(scope).namesakes_text(&filter).into();
+        let response = self.send(RequestKind::Probe, &text).await?;
+        let up = Rows::new(&response)?;
+        let namesakes = Namesakes::new(&up);
+        let had = |probe: Probe<'_>, span| Some(probe.had_series_text(&filter, &namesakes.labels, span));
+        let responses = self.fetch_with_past(scope, |_| None, had).await?;
+        Ok(&namesakes.scraped(&Rows::of_all(&responses)?) & targets)
     }
 
     async fn send(&self, kind: RequestKind, text: &Arc<str>) -> Result<Arc<Answer>, Failure> {

@@ -11,7 +11,7 @@ use crate::checks::facts::ScrapeTarget;
 /// The row of the `up` series, with all their labels.
 pub(super) const NAMESAKES: &str = "namesakes";
 
-/// The `up` series of each `job` and `instance` of which some are down.
+/// The `up` series of some scrape targets, by `job` and `instance`.
 pub(crate) struct Namesakes<'a> {
     by_name: BTreeMap<ScrapeTarget, Vec<&'a Row<'a>>>,
     /// The labels in which the `up` series of one name differ.
@@ -36,8 +36,14 @@ impl<'a> Namesakes<'a> {
         Self { by_name, labels }
     }
 
-    /// Returns whether a scrape target of this series is up. The series must have kept [`Self::labels`].
-    pub(super) fn is_scraped(&self, series: &Row<'_>) -> bool {
+    /// Returns the names under which some series has a scrape target that is up. `had` is the result of
+    /// [`Probe::had_series_text`](super::Probe::had_series_text) with [`Self::labels`].
+    pub(crate) fn scraped(&self, had: &Rows<'_>) -> BTreeSet<ScrapeTarget> {
+        let scraped = had.named("had").filter(|series| self.is_scraped(series));
+        scraped.map(Row::target).collect()
+    }
+
+    fn is_scraped(&self, series: &Row<'_>) -> bool {
         let Some(same) = self.by_name.get(&series.target()) else {
             return false;
         };
