@@ -34,6 +34,7 @@ pub use readiness::{Readiness, ReadinessLoss, ReadyReplicas};
 pub use runs::{Run, Runs};
 pub use sleep::{LastReplica, Sleep};
 
+use crate::schedule::Scheduled;
 use crate::{Direction, Policy, Replicas, Seconds};
 
 /// The history of one autoscaler. It is valid for one target, identified by its UID.
@@ -271,6 +272,13 @@ pub(crate) fn horizon(policy: &Policy) -> SignedDuration {
         .chain([settle, CONTENTION_SPAN * 3])
         .max()
         .unwrap_or(settle)
+}
+
+impl Scheduled {
+    /// Returns whether a target at 0 may come from a backup that was taken while a schedule had switched it off.
+    pub fn may_be_restored(&self, history: &History) -> bool {
+        self.has_recurring_zero && history.last_replicas.is_none()
+    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use jiff::civil::{Date, DateTime, Time, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::{Bounds, History, Replicas};
+use crate::{Bounds, Replicas};
 
 /// The schedules of one autoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,7 +112,7 @@ pub struct Scheduled {
     /// The bound that starts next.
     pub next: Option<ScheduledBound>,
     /// Whether any recurring schedule has a maximum of 0.
-    has_recurring_zero: bool,
+    pub(crate) has_recurring_zero: bool,
     /// The minimum of one replica that applies while a schedule is malformed, if only schedules can wake the target.
     pub(crate) while_malformed: Option<ScheduledBound>,
     /// The largest minimum of the malformed schedules. It only limits a scale-down.
@@ -324,11 +324,6 @@ impl Scheduled {
     /// Returns whether a schedule switches the target off: a maximum of 0 is active, and no minimum overrides it.
     pub fn is_off(&self) -> bool {
         self.minimum().is_none() && self.maximum().is_some_and(|max| max.replicas == Replicas::ZERO)
-    }
-
-    /// Returns whether a target at 0 may come from a backup that was taken while a schedule had switched it off.
-    pub fn may_be_restored(&self, history: &History) -> bool {
-        self.has_recurring_zero && history.last_replicas.is_none()
     }
 
     /// Returns the next time at which a bound starts or ends.
