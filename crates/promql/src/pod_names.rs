@@ -65,7 +65,7 @@ impl PodNames {
     /// Returns a pattern that matches exactly these pod names. If that is too long for a probe, any text matches after
     /// their last hyphen. Returns `None` if that is still too long.
     pub fn for_pods(names: &[&str]) -> Option<Self> {
-        let exact = Vec::from_iter(names.iter().copied().map(escaped)).join("|");
+        let exact = names.iter().copied().map(escaped).collect::<Vec<_>>().join("|");
         if exact.len() <= MAX_LIST_BYTES {
             return Some(Self(exact));
         }

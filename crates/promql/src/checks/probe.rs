@@ -159,7 +159,7 @@ impl Probe<'_> {
 
     /// Returns the probe of the [`Namesakes`] with these matchers.
     pub(crate) fn namesakes_text(&self, matchers: &[String]) -> String {
-        let matchers = Vec::from_iter(self.jobs.matcher.iter().chain(matchers).cloned()).join(",");
+        let matchers = [self.jobs.matcher.as_slice(), matchers].concat().join(",");
         row(NAMESAKES, &format!("up{{{matchers}}}{}", offset_text(self.leaf.offset)))
     }
 
@@ -173,7 +173,7 @@ impl Probe<'_> {
         if leaf.is_joined() {
             had = format!("{had} or {}", self.at_any_of(&had_series(self.look_back)));
         }
-        let labels = Vec::from_iter(labels.iter().copied().chain(SCRAPE_TARGET));
+        let labels: Vec<&str> = labels.iter().copied().chain(SCRAPE_TARGET).collect();
         row("had", &self.by("count", &labels, &had))
     }
 
@@ -275,10 +275,11 @@ impl Probe<'_> {
     pub(crate) fn without_rate_text(&self, pod_label: Option<&str>) -> Option<String> {
         let leaf = self.leaf;
         let range = leaf.range?;
-        let supplier = Vec::from_iter(SCRAPE_TARGET.into_iter().chain(pod_label).map(label)).join(", ");
+        let supplier: Vec<String> = SCRAPE_TARGET.into_iter().chain(pod_label).map(label).collect();
         let lacking = format!(
-            "(({}) unless on ({supplier}) ({}))",
+            "(({}) unless on ({}) ({}))",
             leaf.instant(NOW),
+            supplier.join(", "),
             leaf.alone().with_rate()?
         );
         let intervals = scrape_intervals(&leaf.name(), range, leaf.offset);

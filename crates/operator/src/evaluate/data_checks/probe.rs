@@ -160,5 +160,6 @@ fn name_pattern(seen: &Seen) -> Option<PodNames> {
 /// Returns the names of the target's current pods, if the operator watches them anyway.
 fn watched_names(seen: &Seen) -> Option<PodNames> {
     let pods = seen.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
-    PodNames::for_pods(&Vec::from_iter(pods.iter().map(|pod| pod.name.as_str())))
+    let names: Vec<&str> = pods.iter().map(|pod| pod.name.as_str()).collect();
+    PodNames::for_pods(&names)
 }

@@ -156,8 +156,10 @@ fn probe_of_a_600_byte_query_fits_the_16_kib_limit_of_victoria_metrics() {
 fn probes_fit_the_16_kib_limit_of_victoria_metrics_for_any_number_of_pods() {
     let plan = QueryPlan::new(&format!(r#"rate(m{{a="{}"}}[5m])"#, "x".repeat(300))).unwrap();
     for count in [1, 9, 10, 200, 5000] {
-        let names = Vec::from_iter((0..count).map(|pod| format!("collector-7d9f8b6c5{}-{pod:05}", pod % 2)));
-        let names = Vec::from_iter(names.iter().map(String::as_str));
+        let names: Vec<_> = (0..count)
+            .map(|pod| format!("collector-7d9f8b6c5{}-{pod:05}", pod % 2))
+            .collect();
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
         let context = ProbeContext {
             pod_names: PodNames::for_pods(&names),
             per_pod: Some(PodLabels::default()),
