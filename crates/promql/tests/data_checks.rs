@@ -228,6 +228,16 @@ async fn r2_rate_waits_for_a_full_range_after_an_outage_beside_a_healthy_namesak
 }
 
 #[tokio::test]
+async fn r2_rate_waits_for_a_full_range_if_scrapes_failed_soon_after_a_deploy() {
+    // No probe of one instant finds the first life of web-2, because it was short.
+    let store = Store::default().pod("web-0", (60, NOW)).pod("web-1", (60, NOW));
+    let store = store.pod("web-2", (28, 26)).up("web-2", (25, 3), false);
+    let source = store.pod("web-2", (2, NOW)).start().await;
+    let checked = source.check("sum(rate(requests[19m]))", &context("web", 3)).await;
+    assert_eq!(outcome(&checked), "Partial RangeNotFull", "{checked:?}");
+}
+
+#[tokio::test]
 async fn r2_data_checks_count_the_target_pods_that_are_not_scraped() {
     let source = two_pods().failed("web-2", (LONG_AGO, 10)).start().await;
     // One pod is down, and one Ready pod has never been scraped.

@@ -151,7 +151,8 @@ impl<'a> Probes<'a> {
         count(scope.iter().filter(|series| {
             let (supplier, existed) = (target(&series.labels), |ago: &_| series.instant(at - *ago).is_some());
             let was_away = down.contains(&supplier) || !active.contains(&supplier);
-            series.has_sample(at, range) && was_away && earlier.iter().any(existed)
+            let is_old = series.has_sample(at - range, LOOKBACK_DELTA * 2) || earlier.iter().any(existed);
+            series.has_sample(at, range) && was_away && is_old
         }))
     }
 }

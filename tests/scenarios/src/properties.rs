@@ -12,7 +12,7 @@
 //! - losses of more than five hours in all, because the evidence lasts for six;
 //! - a pod that is unready only between two evaluations;
 //! - a pause of the store within 15 minutes of another loss, because no earlier range shows how many samples fill one;
-//! - series that resume after an outage that was longer than their life before it;
+//! - series that resume after an outage that was longer than both ten minutes and their life before it;
 //! - a loss behind a recording rule or a Pushgateway;
 //! - a pod that carries more than its share, so the load is shared evenly;
 //! - some pods that are unready while others are not scraped, so only one loss applies at a time.

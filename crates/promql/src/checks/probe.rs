@@ -489,7 +489,11 @@ impl Probe<'_> {
         let recovered = format!("{} == 0 and {} == 1", self.up(range), self.up(NOW));
         let stayed_up = format!("({stayed_up}) unless on (job, instance) ({recovered})");
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
-        let had = self.at_any_of(&earlier);
+        // The pods of a recent deploy may have had samples only between two of those times.
+        let just_before = self
+            .leaf
+            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, range);
+        let had = format!("{just_before} or {}", self.at_any_of(&earlier));
         let resumed = format!("({in_range} unless on (job, instance) ({active})) {AND_SAME_SERIES} ({had})");
         Some(row("resumed", &self.by("count", &[], &resumed)))
     }
