@@ -25,10 +25,11 @@ pub(crate) enum Difference {
     SucceededPods,
     SamplesOfRemoved,
     SurgeIsNoCapacity,
+    WindowOfMeasuredPods,
 }
 
 impl Difference {
-    pub(crate) const ALL: [Self; 19] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::ExactNumbers,
         Self::ReadyReplicas,
         Self::SpecReplicas,
@@ -48,6 +49,7 @@ impl Difference {
         Self::SucceededPods,
         Self::SamplesOfRemoved,
         Self::SurgeIsNoCapacity,
+        Self::WindowOfMeasuredPods,
     ];
 
     /// Describes the inputs on which the decisions differ.
@@ -72,6 +74,7 @@ impl Difference {
             Self::SucceededPods => "per pod, a pod has succeeded (R10)",
             Self::SamplesOfRemoved => "per pod, less load, a sample from before replicas were removed (R10)",
             Self::SurgeIsNoCapacity => "per pod, more load, the pods are more than spec.replicas (R18)",
+            Self::WindowOfMeasuredPods => "per pod, a pod was young or had no sample within the window (R10)",
         }
     }
 
@@ -155,7 +158,7 @@ mod tests {
     #[test]
     fn small_combinations_of_differences_are_unique_and_sorted_by_size() {
         let sets = Differences::small();
-        assert_eq!(sets.len(), 19 + 171 + 969);
+        assert_eq!(sets.len(), 20 + 190 + 1140);
         assert!(
             sets.windows(2)
                 .all(|pair| pair[0].0.count_ones() <= pair[1].0.count_ones())

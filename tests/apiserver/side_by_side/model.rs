@@ -123,6 +123,13 @@ impl<'a> Model<'a> {
                     self.downs.truncate(remembered);
                     self.extend_recommendation(Some(count), evaluation.at);
                 }
+                if self.has(Difference::WindowOfMeasuredPods)
+                    && !blocked
+                    && count <= spec
+                    && let Some(measured) = self.by_measured_pods(evaluation, pods)
+                {
+                    self.downs[remembered].0 = measured.min(count);
+                }
                 if count < spec && self.lags(evaluation) {
                     size.max(base)
                 } else {

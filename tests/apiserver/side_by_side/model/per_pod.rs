@@ -45,6 +45,18 @@ impl Model<'_> {
         Some(self.multiply(ratio, count, spec, is_filled))
     }
 
+    /// Returns the replicas that the Ready pods need at the measured average, if at least half, but not all, of the
+    /// running pods are measured.
+    pub(super) fn by_measured_pods(&self, evaluation: &Evaluation, pods: &Pods) -> Option<i64> {
+        let groups = self.group(evaluation, pods);
+        let assumed = groups.young.len() + groups.missing;
+        if assumed == 0 || assumed > groups.measured.len() {
+            return None;
+        }
+        let (_, loads) = self.direct(&groups)?;
+        Some(self.times(self.average(&loads)?, i64::from(pods.ready)))
+    }
+
     /// Returns whether a sample's range reaches back to before the last scale-down.
     pub(super) fn lags(&self, evaluation: &Evaluation) -> bool {
         let longest = evaluation.loads.iter().map(PodLoad::range).max().unwrap_or_default();

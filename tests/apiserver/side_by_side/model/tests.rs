@@ -1,4 +1,4 @@
-//! Fixed examples of differences that the random experiment finds only occasionally.
+//! Differences that the experiment in real time finds only occasionally.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use crate::side_by_side::pods::{PodBehavior, PodLoad, PodState};
 use crate::side_by_side::random::Random;
 use crate::side_by_side::replay::Replay;
 use crate::side_by_side::series::Sample;
+use crate::side_by_side::verdict::Verdict;
 
 /// Returns an evaluation at `seconds` after the start, in which the HPA scaled from `spec` to `result`.
 fn evaluation(seconds: i64, spec: u32, load: i64, result: u32) -> Evaluation {
@@ -127,4 +128,55 @@ fn at_most_one_rule_explains_each_difference_from_the_hpa_on_a_pods_metric(
         i64::from(core),
     );
     assert_eq!(decided, (hpa, ours, ours, ours));
+}
+
+/// Returns the evaluations of a case in which the model stands in for the HPA. Pods follow within a few seconds.
+fn modeled_evaluations(case: &Case, random: &mut Random) -> Vec<Evaluation> {
+    let policy = case.policy();
+    let mut hpa = Model::new(case, &policy, Differences::NONE);
+    let (mut spec, mut running) = (case.start, case.start);
+    let mut evaluations = Vec::new();
+    for (reading, seconds) in (0..100).enumerate() {
+        if random.percent(50) {
+            running = spec;
+        }
+        let state = |pod| match (pod < running, pod < spec) {
+            (true, _) => RUNNING,
+            (false, true) => PENDING,
+            (false, false) => case.pod_behavior.ending,
+        };
+        let pods = match case.kind {
+            Kind::Pods => Pods::each(&(0..case.max).map(state).collect::<Vec<_>>()),
+            Kind::Value | Kind::AverageValue => Pods::ready(running),
+        };
+        let mut next = Evaluation {
+            pods: vec![pods.clone()],
+            samples: case.metrics.iter().map(|series| series[reading]).collect(),
+            loads: case.loads(reading).to_vec(),
+            ..evaluation(seconds, spec, 0, spec)
+        };
+        next.proposed = hpa.proposal(&next, &pods);
+        next.result = u32::try_from(hpa.clone().decide(&next, &pods)).unwrap();
+        next.changed = (next.result != spec).then_some(next.at);
+        hpa.decide(&next, &pods);
+        spec = next.result;
+        evaluations.push(next);
+    }
+    evaluations
+}
+
+/// The experiment's inputs depend on timing, so it can miss a rule that the core has and the model lacks.
+#[test]
+fn model_has_every_rule_in_which_the_core_differs_from_the_hpa() {
+    let mut random = Random::new(1);
+    let mut verdict = Verdict::default();
+    for index in 0..600 {
+        let case = Case::draw(&mut random, index);
+        verdict.check_case(&case, &modeled_evaluations(&case, &mut random));
+    }
+    assert!(verdict.model_mismatches.is_empty(), "{verdict}");
+    assert!(
+        verdict.unexplained.is_empty() && verdict.inexact.is_empty(),
+        "{verdict}"
+    );
 }
