@@ -8,7 +8,7 @@ use super::estimate::{Estimate, WINDOW_DELAY};
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
 use crate::history::horizon;
-use crate::per_pod::Pod;
+use crate::per_pod::{Pod, PodPhase};
 use crate::policy::Source;
 use crate::ratio::Ratio;
 use crate::{Cause, Change, ChangeCause, History, MetricPolicy, Replicas, Standing};
@@ -247,7 +247,7 @@ impl Pipeline<'_> {
             ready_since.is_none_or(|since| self.now.duration_since(since) < self.settling(metric))
         };
         let pods = self.observation.pods.iter().flatten();
-        pods.filter(|pod| pod.started.is_some() && !pod.terminating)
+        pods.filter(|pod| pod.phase == PodPhase::Running && pod.started.is_some() && !pod.terminating)
             .filter(is_new)
             .count()
     }
