@@ -198,9 +198,21 @@ impl MetricsApi {
                 )
             }
         };
-        let path = format!("/apis/{api}/{version}/namespaces/{namespace}/{rest}");
-        match self.get(api, path, sharing).await {
-            Err(failure) if failure.status == Some(404) => versions().await.and(Err(failure::no_such(metric))),
+        let get = |version| {
+            self.get(
+                api,
+                format!("/apis/{api}/{version}/namespaces/{namespace}/{rest}"),
+                sharing,
+            )
+        };
+        match get(version).await {
+            Err(failure) if failure.status == Some(404) => {
+                let served = versions().await?;
+                if served.serves("v1") && !served.serves(version) {
+                    return get("v1").await;
+                }
+                Err(failure::no_such(metric))
+            }
             response => response,
         }
     }

@@ -129,3 +129,21 @@ async fn r26_request_is_retried_with_a_pod_selector_only_if_that_can_fix_the_err
     reader.read(180, 10).await;
     assert_eq!(reader.sent(), sent);
 }
+
+#[tokio::test(start_paused = true)]
+async fn r26_resource_metrics_are_read_from_v1_if_v1beta1_is_not_served() {
+    let mut reader = Reader::new(|_| (0, 500));
+    let service = service_fn(|request: http::Request<kube::client::Body>| async move {
+        let (status, body) = match request.uri().path() {
+            "/apis/metrics.k8s.io" => (200, json!({"kind": "APIGroup", "versions": [{"version": "v1"}]})),
+            "/apis/metrics.k8s.io/v1/namespaces/shop/pods" => {
+                (200, json!({"kind": "List", "items": [used("a", NOW, &["1", "2"])]}))
+            }
+            _ => (404, json!({"kind": "Status", "code": 404})),
+        };
+        let response = http::Response::builder().status(status);
+        Ok::<_, Infallible>(response.body(Body::from(body.to_string())).unwrap())
+    });
+    reader.api = MetricsApi::new(Client::new(service, "default"), &ScriptedServer::clock_and_guard().1);
+    assert_eq!(reader.read(180, 10).await, fresh("3"));
+}
