@@ -30,8 +30,9 @@ const PROOF_AGE: Duration = Duration::from_secs(10);
 /// The maximum age of a reused response to a probe of the last hours. Such a probe reads 72 times the samples of a range
 /// of five minutes.
 const PAST_AGE: Duration = Duration::from_mins(5);
-/// The maximum number of those responses that are cached.
-const MAX_PAST_RESPONSES: usize = 16_384;
+/// The maximum number of those responses that are cached. A selector takes two, or three if its series name no pod of the
+/// target, so this is enough for 10,000 autoscalers with two selectors each.
+const MAX_PAST_RESPONSES: usize = 65_536;
 /// The maximum number of series in a response that is cached for other callers.
 const MAX_CACHED_SERIES: usize = 64;
 
