@@ -52,6 +52,7 @@ mod source_load;
 mod sources;
 mod stalls;
 mod steady_state;
+mod suppliers;
 mod targets;
 mod test_env;
 mod untidy_data;

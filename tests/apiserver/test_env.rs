@@ -522,7 +522,8 @@ pub(crate) fn api_version(kind: &str) -> &'static str {
         "KafkaConnect" => "kafka.strimzi.io/v1beta2",
         "KafkaNodePool" => "kafka.strimzi.io/v1",
         "StrimziPodSet" => "core.strimzi.io/v1beta2",
-        "Agent" | "Pool" | "Dragon" | "Planet" | "Moon" | "Comet" | "Nebula" | "Star" => "example.net/v1",
+        "Agent" | "Pool" | "Dragon" | "Planet" | "Moon" | "Comet" | "Nebula" | "Star" | "Quasar" | "Collector"
+        | "Forwarder" | "Group" => "example.net/v1",
         "DaemonSet" | "Deployment" | "Gizmo" | "ReplicaSet" | "StatefulSet" => "apps/v1",
         other => panic!("the API version of {other} is unknown"),
     }

@@ -264,6 +264,20 @@ pub enum Cause {
         /// The replicas that are not Ready.
         unready: Replicas,
     },
+    /// A scrape target that relays the series of the target's pods is down, such as the kubelet of their node (R2).
+    RelayDown {
+        /// The selector.
+        selector: String,
+        /// The labels of one such scrape target.
+        target: String,
+        /// The number of pods.
+        count: Replicas,
+    },
+    /// Another workload's series ended when the target was scaled to zero, so they cannot wake it (R25).
+    EndedWithLastPod {
+        /// The selector.
+        selector: String,
+    },
 }
 
 /// The time after which unscraped or mostly unready pods are a fault, and not part of a deploy. It is just under two
@@ -326,6 +340,7 @@ impl Cause {
         match self {
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
+            | Self::RelayDown { count, .. }
             | Self::ResumedPods { count }
             | Self::ChangingPods { count } => Some(*count),
             Self::BackendDown { pods, .. } => *pods,
@@ -367,6 +382,7 @@ impl Cause {
             Self::TooFewSamples { .. } | Self::ResumedPods { .. } => Some(LONGEST_WAIT),
             Self::UnscrapedPods { .. }
             | Self::SilentPods { .. }
+            | Self::RelayDown { .. }
             | Self::UnreadyPods { .. }
             | Self::TargetDown { .. }
             | Self::BackendDown { .. }
@@ -378,6 +394,7 @@ impl Cause {
             | Self::StaleSamples { .. }
             | Self::ShortRange { .. }
             | Self::NoScrapeTargets { .. }
+            | Self::EndedWithLastPod { .. }
             | Self::Infinite
             | Self::UnusableQueuePart(_, Reading::Failed(_)) => Some(SignedDuration::ZERO),
             Self::LateSamples { .. }
@@ -409,6 +426,7 @@ impl Cause {
             Self::BackendDown { pods: None, .. } => PartialCause::TargetsDown { down: 1 },
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
+            | Self::RelayDown { count, .. }
             | Self::ChangingPods { count }
             | Self::UnreadyPods { count, .. }
             | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {
@@ -428,6 +446,7 @@ impl Cause {
             | Self::NeverSeen { .. }
             | Self::UnusableQueuePart(..)
             | Self::SeriesEnded
+            | Self::EndedWithLastPod { .. }
             | Self::NoReadyPod
             | Self::TooFewSamples { .. }
             | Self::ShortRange { .. }

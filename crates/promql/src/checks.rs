@@ -20,11 +20,12 @@
 //! | `namesakes.rs` | if a scrape target is down, and one with its `job` and `instance` is up | their other labels | only the one that had the series counts |
 //! | `range` | before a change; again, shifted, if samples are late | the sample counts in the range, now and earlier | a range that is not full holds; gives the scrape interval |
 //! | `past_pods` | if no series names a pod of the target, or pushed ones are lacking | which pods had series (6 h) | pods that fell silent count as fully loaded |
-//! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h) | unscraped pods count as fully loaded |
+//! | `scrapes` | if some pods lack series, or a target is down | `up` of the target's pods (6 h); if there are too many, the values of the selector's labels | unscraped pods count as fully loaded |
+//! | `relayed_pods` | if another scrape target is down, and the target's pods have series | whose series it had (6 h) | if only theirs, they count as unscraped, and there is no hold |
 //! | `last_sample` | if one other scrape target is down | its last sample (6 h) | the status says when the hold ends |
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
-//! | `may_be_own` | if replicas turned unready, and no series names a pod of the target | whether all series name other pods (6 h) | if so, there is no lock |
+//! | `supplier` | if replicas turned unready, and no series has their `pod` | the labels of some series (6 h) | another workload's series get no lock |
 //! | `new_suppliers` | if a rate's series have begun; if pods have been unscraped for two minutes; after a limited scale-down | how many pods are new | their first requests limit a scale-down; if they replace the others, there is no Warning |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
@@ -33,6 +34,7 @@
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
 //! | `never_seen.rs` | before a scale-down on a default result, without `whenMissing` | whether any selector had series (6 h) | warns if none had |
 //! | `wake_check.rs` | before a scale to zero | where the series come from (6 h) | keeps a replica if nothing could wake the target |
+//! | `wake_check.rs` | once after a scale to zero, for an empty or default result | whether the series ended with the last pod | if so, the result does not count as 0 |
 //! | `timing.rs` | now and then, between evaluations | the times of recent samples | evaluations follow the scrape; late samples get probed |
 //!
 //! `probe/snapshots` has the PromQL of those that the README's autoscaler can send. It has no long range, no default
@@ -52,11 +54,12 @@ mod probe;
 mod probing;
 mod ranges;
 mod selected;
+mod supplier;
 mod timing;
 mod understated;
 mod wake_check;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::per_pod::{PodSample, PodSamples};
 use autoscaler_core::{Cause, Evidence, Failure, PartialCause, Quantity, Reading};
@@ -69,7 +72,9 @@ pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use selected::Selected;
+pub use supplier::{KnownPods, SeriesLabels, Supplier};
 pub use timing::SampleTimes;
+pub use wake_check::ENDS_WITHIN;
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
@@ -104,9 +109,15 @@ pub trait Store {
     async fn is_replaced(&self, scope: &Self::Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure>;
     /// Counts the pods or scrape targets whose series have begun `within` this time.
     async fn new_suppliers(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure>;
-    /// Returns whether the target's pods may supply the series. They do not if every series within [`HISTORY`] names
-    /// another pod.
-    async fn may_be_own(&self, scope: &Self::Scope) -> Result<bool, Failure>;
+    /// Returns who has supplied the series within [`HISTORY`]. The names of the `pods` must be known.
+    async fn supplier(&self, scope: &Self::Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure>;
+    /// Returns the target's pods whose series came from these scrape targets alone, as from the kubelet of their node.
+    /// Returns `None` if the scrape targets had other series too.
+    async fn relayed_pods(
+        &self,
+        scope: &Self::Scope,
+        targets: &BTreeSet<ScrapeTarget>,
+    ) -> Result<Option<BTreeSet<String>>, Failure>;
     /// Returns whether any scrape target that supplied the series stayed up for the whole lookback. The lookback ends
     /// `delay` ago.
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure>;

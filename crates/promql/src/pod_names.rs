@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use regex_lite::Regex;
+
 use crate::quoting::{escaped, label, quoted};
 
 /// The pattern of the random suffix that the API server adds to a generated name (`alphanums` in
@@ -28,6 +30,11 @@ impl PodNames {
     /// Returns a matcher on a label, with the operator `=~` or `!~`.
     pub(crate) fn matcher(&self, name: &str, operator: &str) -> String {
         format!("{}{operator}{}", label(name), quoted(&self.0))
+    }
+
+    /// Compiles the pattern.
+    pub(crate) fn regex(&self) -> Option<Regex> {
+        Regex::new(&format!("^(?:{})$", self.0)).ok()
     }
 
     /// Returns the pattern for a StatefulSet's pods: `<name>-<ordinal>`.

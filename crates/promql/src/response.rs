@@ -65,11 +65,6 @@ impl Labels {
         })
     }
 
-    /// Returns the values of all labels.
-    pub(crate) fn values(&self) -> impl Iterator<Item = &str> {
-        self.pairs().map(|(_, value)| value)
-    }
-
     /// Returns the value of a label, or `None` if the series does not have the label.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.pairs().find(|(label, _)| *label == name).map(|(_, value)| value)

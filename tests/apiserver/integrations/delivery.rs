@@ -149,26 +149,16 @@ struct TenPods {
 }
 
 impl TenPods {
-    async fn start(beside: &TestEnv, name: &str) -> Self {
+    async fn start(beside: &TestEnv, name: &str, strategy: Value) -> Self {
         let env = TestEnv::on(beside.plane, name).await;
         brokers::grant(&env, &[ROLLOUT_RULE]).await;
         let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 10)).unwrap();
-        let patch =
-            json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "spec": {"strategy": {"canary": {}}}});
+        env.typed("create service clusterip web --tcp=80", "").await.unwrap();
+        let patch = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "spec": {"strategy": strategy}});
         json_patch::merge(&mut rollout, &patch);
         env.create(&rollout.to_string()).await;
         wait_ready_replicas(&env, "10").await;
-        let names = env
-            .typed("get pods -o jsonpath={.items[*].metadata.name}", "")
-            .await
-            .unwrap();
-        let mut pods = Vec::new();
-        for pod in names.split(' ') {
-            let (exporter, labels) = (Exporter::start(), [("namespace", env.namespace.as_str()), ("pod", pod)]);
-            exporter.set(REQUESTS, 48.0);
-            env.prometheus.add_target(name, exporter.address(), &labels).unwrap();
-            pods.push((pod.to_owned(), exporter));
-        }
+        let pods = scrape_new_pods(&env, &[], 48.0).await;
         let total = format!("sum({REQUESTS}{{namespace='{}'}})", env.namespace);
         env.prometheus.wait_for(&total, |total| total > 470.0).await;
         let operator = env.operator().await;
@@ -190,6 +180,23 @@ impl TenPods {
     }
 }
 
+/// Starts an exporter with this load for each pod that is not among `known`.
+async fn scrape_new_pods(env: &TestEnv, known: &[(String, Exporter)], load: f64) -> Vec<(String, Exporter)> {
+    let names = env
+        .typed("get pods -o jsonpath={.items[*].metadata.name}", "")
+        .await
+        .unwrap();
+    let mut pods = Vec::new();
+    for pod in names.split(' ').filter(|pod| known.iter().all(|(name, _)| name != pod)) {
+        let (exporter, labels) = (Exporter::start(), [("namespace", env.namespace.as_str()), ("pod", pod)]);
+        exporter.set(REQUESTS, load);
+        let job = format!("{}-web", env.namespace);
+        env.prometheus.add_target(&job, exporter.address(), &labels).unwrap();
+        pods.push((pod.to_owned(), exporter));
+    }
+    pods
+}
+
 async fn wait_ready_replicas(env: &TestEnv, expected: &str) {
     eventually(&format!("readyReplicas is {expected:?}"), DEADLINE, || async {
         let ready = env
@@ -207,22 +214,18 @@ async fn r2_outage_does_not_shrink_an_argo_rollout_and_one_crashed_pod_does_not_
     let _argo = argo_rollouts(env.plane).await.unwrap();
     // Argo Rollouts omits `readyReplicas` when it is 0.
     for (name, unready, reported) in [("most", 8, "2"), ("all", 10, "")] {
-        let web = TenPods::start(&env, name).await;
+        let web = TenPods::start(&env, name, json!({"canary": {}})).await;
         web.turn_unready(unready, reported).await;
         for (_, exporter) in &web.pods[..unready] {
             exporter.set(REQUESTS, 0.0);
         }
-        let terms = [
-            "instead of",
-            "10 replicas stay",
-            &format!("{unready} of the target's pods"),
-        ];
+        let terms = ["instead of", "10 replicas stay", "fewer than half"];
         web.env.wait_summary_mentions("web", &terms).await;
         web.operator.wait_evaluations(5).await;
         assert_eq!(counts_until(&web.env, "web", 10).await, "10");
     }
 
-    let web = TenPods::start(&env, "crashed").await;
+    let web = TenPods::start(&env, "crashed", json!({"canary": {}})).await;
     web.pods[0].1.fail(true);
     web.turn_unready(1, "9").await;
     for (_, exporter) in &web.pods {
@@ -233,4 +236,38 @@ async fn r2_outage_does_not_shrink_an_argo_rollout_and_one_crashed_pod_does_not_
         web.env.replicas("Rollout", "web").await <= 3
     })
     .await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn r2_pods_of_a_blue_green_preview_do_not_hide_failed_scrapes() {
+    let env = on_own_plane("argo-preview").await;
+    let _argo = argo_rollouts(env.plane).await.unwrap();
+    let strategy = json!({"blueGreen": {"activeService": "web", "autoPromotionEnabled": false}});
+    let web = TenPods::start(&env, "preview", strategy).await;
+    let release = r#"[{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": "next"}]"#;
+    web.env
+        .shell(&format!("kubectl patch rollout web --type=json -p '{release}'"))
+        .await;
+    wait_split(&web.env, "10 10").await;
+    let preview = scrape_new_pods(&web.env, &web.pods, 0.0).await;
+    let series = format!("count({REQUESTS}{{namespace='{}'}})", web.env.namespace);
+    web.env.prometheus.wait_for(&series, |count| count > 19.0).await;
+
+    for (_, exporter) in &web.pods[..8] {
+        exporter.fail(true);
+    }
+    web.env.wait_summary_mentions("web", &["8 of the target's pods"]).await;
+    web.operator.wait_evaluations(5).await;
+    assert_eq!(counts_until(&web.env, "web", 10).await, "10");
+
+    // Failed scrapes of the preview hold nothing.
+    for (_, exporter) in &preview {
+        exporter.fail(true);
+    }
+    for (_, exporter) in &web.pods {
+        exporter.set(REQUESTS, 14.0);
+        exporter.fail(false);
+    }
+    web.env.wait_wanted("Rollout", "web", 3).await;
 }

@@ -7,7 +7,9 @@ use kube::api::{ListParams, Patch, PatchParams};
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use super::rollout::set_node_selector;
 use crate::brokers;
+use crate::suppliers::turn_unready;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
 #[tokio::test]
@@ -119,6 +121,97 @@ async fn create_custom_target(env: &TestEnv, kind: &str) {
     let metadata = json!({"name": "one", "namespace": env.namespace});
     let object = json!({"apiVersion": "example.net/v1", "kind": kind, "metadata": metadata, "spec": {"replicas": 1}});
     env.create(&object.to_string()).await;
+}
+
+/// Creates an object `web` of a kind without `status.readyReplicas`. As with an `OpenTelemetryCollector`, it owns a
+/// Deployment, whose replicas the test sets.
+async fn create_collector(env: &TestEnv, kind: &str, replicas: u32) {
+    let mut subresources = with_scale();
+    subresources["scale"]["labelSelectorPath"] = json!(".status.selector");
+    define_target(env, kind, subresources).await;
+    let object = json!({
+        "apiVersion": "example.net/v1", "kind": kind, "metadata": {"name": "web", "namespace": env.namespace},
+        "spec": {"replicas": replicas}, "status": {"selector": "app=web"},
+    });
+    env.create(&object.to_string()).await;
+    let uid = env.api(kind).get("web").await.unwrap().metadata.uid;
+    let owner = json!({"apiVersion": "example.net/v1", "kind": kind, "name": "web", "uid": uid, "controller": true});
+    let mut deployment: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", replicas)).unwrap();
+    deployment["metadata"]["ownerReferences"] = json!([owner]);
+    env.create(&deployment.to_string()).await;
+    env.wait_replicas("Deployment", "web", replicas).await;
+}
+
+#[rstest]
+#[case::outage("Collector", 8, 10)]
+#[case::healthy("Forwarder", 0, 3)]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2_kind_without_ready_replicas_gets_the_lock_from_its_pods(
+    #[case] kind: &str,
+    #[case] unready: usize,
+    #[case] expected: u32,
+) {
+    let env = TestEnv::new("counted").await;
+    create_collector(&env, kind, 10).await;
+    env.set_load(1000.0).await;
+    let operator = env.operator().await;
+    // The operator cannot tell who supplies this query's series.
+    let query = format!(
+        r#"query: 'sum({{__name__=~"load|none",namespace="{}"}})', lookBackSeconds: 1"#,
+        env.namespace
+    );
+    env.apply_autoscaler("web", kind, "web", &TestEnv::spec_of("load", &query))
+        .await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    turn_unready(&env, unready).await;
+    if unready > 0 {
+        env.wait_summary_mentions("web", &["2 of 10"]).await;
+    }
+    env.set_load(300.0).await;
+    operator.wait_evaluations(5).await;
+    env.wait_wanted(kind, "web", expected).await;
+    let reason = env.status("web").await.current_metrics.remove(0).reason;
+    assert!(!reason.unwrap_or_default().contains("readyReplicas"));
+}
+
+/// A `LeaderWorkerSet` omits `status.readyReplicas` at 0, so a new operator has never seen that field.
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r25_woken_kind_without_ready_replicas_keeps_its_starting_pod() {
+    let env = TestEnv::new("woken").await;
+    create_collector(&env, "Group", 0).await;
+    set_node_selector(&env, "Deployment", json!({"nowhere": "to-be-found"})).await;
+    env.scale_by_hand("Deployment", "web", 1).await;
+    env.set_load(100.0).await;
+    let operator = env.operator().await;
+    let metric = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
+    let spec = json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 1}, "metrics": [metric]});
+    env.create(&env.beta("Group", "web", spec)).await;
+    env.wait_wanted("Group", "web", 1).await;
+    env.set_load(0.0).await;
+    operator.wait_evaluations(6).await;
+    assert_eq!(env.replicas("Group", "web").await, 1);
+    set_node_selector(&env, "Deployment", Value::Null).await;
+    env.wait_wanted("Group", "web", 0).await;
+}
+
+#[tokio::test]
+async fn r2_status_says_without_a_warning_that_a_kind_without_a_selector_has_no_lock() {
+    let env = TestEnv::new("no-lock").await;
+    create_custom_target(&env, "Quasar").await;
+    env.set_load(100.0).await;
+    let _operator = env.operator().await;
+    env.autoscale("one", "Quasar", "one", "").await;
+    env.wait_condition("one", "Ready", "True", "ValidMetricFound").await;
+    let reason = env.status("one").await.current_metrics.remove(0).reason.unwrap();
+    assert_mentions(&reason, &["unready", "status.readyReplicas", "selector"]);
+    assert_eq!(
+        env.typed("get events --field-selector=type=Warning -o name", "")
+            .await
+            .unwrap(),
+        ""
+    );
 }
 
 /// A `PrometheusAgent` has `spec.replicas` too, but its scale is `spec.shards`.

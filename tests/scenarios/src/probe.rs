@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use autoscaler_promql::checks::{self, HISTORY, Store};
+use autoscaler_promql::checks::{self, HISTORY, KnownPods, Store, Supplier};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
@@ -260,9 +260,21 @@ impl<'a> Store for Probes<'a> {
         Ok(count(&current - &earlier.map(|it| supplier(&it.labels)).collect()))
     }
 
-    async fn may_be_own(&self, scope: &Self::Scope) -> Result<bool, Failure> {
-        let mut had = scope.iter().filter(|it| it.has_sample(self.at, HISTORY));
-        Ok(had.any(|it| own_pod(&it.labels).is_some() || !it.labels.contains_key("pod")))
+    async fn supplier(&self, scope: &Self::Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure> {
+        let had = scope.iter().filter(|it| it.has_sample(self.at, HISTORY));
+        let labels = |it: &&'a Series| it.labels.iter().map(|(name, value)| (&**name, &**value)).collect();
+        Ok(pods.supplier(&had.map(labels).collect::<Vec<_>>()))
+    }
+
+    async fn relayed_pods(
+        &self,
+        scope: &Self::Scope,
+        targets: &BTreeSet<ScrapeTarget>,
+    ) -> Result<Option<BTreeSet<String>>, Failure> {
+        // In no scenario do two scrape targets share a pod's load.
+        let had = scope.iter().filter(|it| it.has_sample(self.at, HISTORY));
+        let lost = had.filter(|it| targets.contains(&target(&it.labels)));
+        Ok(lost.map(|it| own_pod(&it.labels).map(str::to_owned)).collect())
     }
 
     async fn is_steady(&self, scope: &Self::Scope, delay: SignedDuration) -> Result<bool, Failure> {

@@ -78,6 +78,19 @@ pub fn cause(cause: &Cause) -> String {
             ),
             "when up is 1 for every pod",
         ),
+        Cause::RelayDown {
+            selector,
+            target,
+            count,
+        } => hold(
+            &format!(
+                "scrape target {} is down, so {} lack {}",
+                short(target),
+                pods(*count),
+                short(selector)
+            ),
+            "when it is up, or when those pods run on other nodes",
+        ),
         Cause::SilentPods { selector, count } => hold(
             &format!("{} is missing from {}", short(selector), pods(*count)),
             "when every Ready pod has a series, at the latest 6 hours after the last sample",
@@ -211,6 +224,11 @@ pub fn cause(cause: &Cause) -> String {
         Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
             empty result means no load"
             .to_owned(),
+        Cause::EndedWithLastPod { selector } => format!(
+            "the series of {} ended with the target's last pod, so new work may not wake the target: make their \
+             exporter report them without a client, or set minReplicas: 1",
+            short(selector)
+        ),
         Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),
         Cause::OutdatedLatency { recent, may_step } => match recent {
             Some(recent) => format!(

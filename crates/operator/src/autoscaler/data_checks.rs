@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
+
 #[derive(Debug, Default)]
 pub(crate) struct DataChecksState {
     /// The queries of the spec that have returned a value.
     pub had_value: Vec<Arc<str>>,
     /// The query results whose rates had enough samples at their last check (R41).
     pub checked_results: Vec<CheckedResult>,
+    /// The queries whose series did not end with the last pod, each with the start of that sleep (R25).
+    pub outlived_pods: Vec<(Arc<str>, Timestamp)>,
 }
 
 /// A kind of result for which the samples of a query's rates were checked.

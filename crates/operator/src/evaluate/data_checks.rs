@@ -4,6 +4,7 @@
 //! The checks that need no decision run when a query is read: those of an empty result, and those of `busyPods` and
 //! `maxReplicasFrom` in `limiting_query`.
 
+pub(crate) mod asleep;
 pub(crate) mod empty_rates;
 pub(crate) mod empty_results;
 pub(crate) mod probe;

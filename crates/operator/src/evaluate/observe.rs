@@ -1,6 +1,7 @@
 //! Reads the target, and checks that the operator may scale it. Uses the watch caches, and
 //! calls the API server only if a cache may be stale or lacks the data.
 
+mod readiness;
 mod sole_writer;
 
 use std::collections::HashMap;
@@ -9,7 +10,7 @@ use autoscaler_api::Mode;
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::history::{ReadinessLoss, ReadyReplicas, Sleep};
+use autoscaler_core::history::{ReadinessLoss, Sleep};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
 use autoscaler_promql::PodNames;
@@ -227,7 +228,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             input.snapshot.finalizer_advice(),
         ));
     }
-    let target = target?;
+    let mut target = target?;
     spec.flaws.extend(input.snapshot.requests.invalid_pause_message());
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
@@ -245,8 +246,8 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         }
     }
     let rollout = rollout(memory, &target, now);
-    note_readiness(memory, &spec, &target, now);
-    let pods = if spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
+    let counts_pods = readiness::must_count_pods(memory, &spec, &target);
+    let pods = if counts_pods || spec.needs_pods() || PodNames::may_be_shared(&reference.name) {
         Box::pin(watch_pods(context, watch, &namespace, &reference, &target))
             .await
             .map(Some)
@@ -254,6 +255,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         *watch = None;
         Ok(None)
     };
+    readiness::note(memory, &spec, &mut target, &pods, now);
     let own = pods.as_ref().ok().and_then(Option::as_ref);
     let went_on = memory.rollout_since.map(|(at, _)| at);
     // A leaving member is expected to be unready.
@@ -391,20 +393,6 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
     if history.last_replicas.is_none() || is_from_other_autoscaler.await {
         history.sleep = Sleep::beginning(input.now);
     }
-}
-
-/// Records which replicas are no longer Ready.
-fn note_readiness(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView, now: Timestamp) {
-    let mut observed = ReadyReplicas::default();
-    observed.ready = target.ready;
-    observed.replicas = target.replicas.unwrap_or_default();
-    observed.template = target.template.as_deref();
-    observed.version = &target.resource_version;
-    observed.progress_deadline = target.progress_deadline;
-    let locking = spec.queries().filter(|it| it.checks.has_lock);
-    let look_back = locking.map(|it| it.query.look_back()).max();
-    let readiness = &mut memory.history.readiness;
-    observed.record(readiness, &mut memory.readiness_loss, &spec.policy, look_back, now);
 }
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {

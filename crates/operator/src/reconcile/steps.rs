@@ -8,9 +8,9 @@ use super::members::poll_members_while;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
 use crate::evaluate::busy_pods::add_busy_pods;
-use crate::evaluate::data_checks::empty_rates;
 use crate::evaluate::data_checks::empty_results::explain_empty_results;
 use crate::evaluate::data_checks::probe::probe_metrics;
+use crate::evaluate::data_checks::{asleep, empty_rates};
 use crate::evaluate::decide::{Decided, Plan};
 use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::latency;
@@ -62,7 +62,7 @@ pub(super) async fn observe(
 }
 
 /// Queries the metrics. Unless there is a conflict, it then confirms an unanswered scale write, and queries the history
-/// of a forecast and the recent samples of a latency, if those are due.
+/// of a forecast, the series of a sleeping target and the recent samples of a latency, if those are due.
 pub(super) async fn read(
     context: &Context,
     autoscaler: &mut Autoscaler,
@@ -80,6 +80,16 @@ pub(super) async fn read(
     let found = seen.observation.replicas;
     if let Some(change) = autoscaler.memory.confirm(&seen.target.uid, found, seen.now) {
         autoscaler.record_change(change);
+    }
+
+    if let Some(since) = autoscaler.memory.history.sleep.since {
+        let due = asleep::find_due(&seen, since, &mut autoscaler.data_checks.outlived_pods);
+        if !due.is_empty() {
+            let mut passed = Vec::new();
+            let check = Box::pin(asleep::check(context, seen, since, due, &mut passed));
+            seen = wait_for(context, autoscaler, stop, check).await?;
+            autoscaler.data_checks.outlived_pods.extend(passed);
+        }
     }
 
     let outdated = latency::find_outdated(&seen, &mut autoscaler.memory);

@@ -26,7 +26,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::CompiledSpec;
+use crate::autoscaler::spec::{CompiledSpec, QueryMetric};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
 pub(crate) use change::{is_worth_writing, refresh_before};
@@ -251,6 +251,7 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
     };
     let notes = [
         unprobeable(seen, step),
+        lock_is_off(seen, step),
         not_picked(seen, step),
         planning::no_forecast(seen, &step.metric),
     ];
@@ -291,14 +292,33 @@ fn not_picked(seen: &Seen, step: &MetricStep) -> Option<String> {
     })
 }
 
+/// Returns the query of a metric, or the queries of the queue.
+fn queries_of<'a>(seen: &'a Seen, step: &'a MetricStep) -> impl Iterator<Item = &'a QueryMetric> {
+    let is_own = |name: &str| name == step.metric || step.metric == queue::NAME && QueuePart::from_name(name).is_some();
+    seen.spec.queries().filter(move |it| is_own(&it.name))
+}
+
+/// Returns a note on why the lock for unready replicas cannot work, if their number is unknown (R2).
+fn lock_is_off(seen: &Seen, step: &MetricStep) -> Option<String> {
+    let is_known = seen.target.ready.is_some() || seen.readiness_loss.started().is_some();
+    if is_known || seen.observation.replicas == Replicas::ZERO || !queries_of(seen, step).any(|it| it.checks.has_lock) {
+        return None;
+    }
+    let why = match &seen.pods {
+        Ok(_) => "no pod matches its selector".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Some(format!(
+        "unready pods do not block scaling down, because the target has no status.readyReplicas, and {why}"
+    ))
+}
+
 /// Returns a note on why the data checks cannot probe a query, if they cannot. The only protection is then to block
 /// scaling down for one lookback after a data gap (R2).
 fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     /// The maximum length of the cause, which can contain a selector of any length.
     const MAX_SENTENCE: usize = 256;
-    let is_own = |name: &str| name == step.metric || step.metric == queue::NAME && QueuePart::from_name(name).is_some();
-    let mut queries = seen.spec.queries();
-    let metric = queries.find(|it| is_own(&it.name) && it.checks.is_checked && it.query.plan().is_err())?;
+    let metric = queries_of(seen, step).find(|it| it.checks.is_checked && it.query.plan().is_err())?;
     let query = &metric.query;
     let why = clip(query.plan().err()?.to_string(), MAX_SENTENCE);
     match step.reading {

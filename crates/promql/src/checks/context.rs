@@ -42,6 +42,8 @@ pub struct ProbeContext {
     pub namespace: String,
     /// The names of the target's pods, if they can be recognized.
     pub pod_names: Option<PodNames>,
+    /// Those of them that count toward the replicas, if others run beside them, as in a blue-green preview.
+    pub serving_pods: Option<PodNames>,
     /// The replica counts of the target.
     pub workload: Workload,
     /// The replicas of the target that turned unready.
@@ -63,6 +65,7 @@ impl ProbeContext {
             reports_long_range: false,
             namespace: String::new(),
             pod_names: None,
+            serving_pods: None,
             workload: Workload::default(),
             readiness_loss: ReadinessLoss::default(),
         }

@@ -78,39 +78,45 @@ pub(super) async fn find_selector_loss<S: Store>(
     // Match by scrape target, because a pod of another workload may have taken over the address of one of the target's
     // pods.
     let own: BTreeSet<_> = scrapes.known.iter().map(|pod| &pod.target).collect();
-    let foreign: Vec<_> = current.down.iter().filter(|target| !own.contains(target)).collect();
+    let foreign: BTreeSet<_> = current.down.iter().filter(|it| !own.contains(it)).cloned().collect();
+    let mut relayed = None;
     if let Some(target) = foreign.first() {
         if let Some(cause) = backend_down(selected, target, None) {
             return Ok(Some(cause));
         }
-        let last_sample = match foreign.as_slice() {
-            [only] => store.last_sample(scope, only).await,
-            _ => None,
-        };
-        return Ok(Some(Cause::TargetDown {
-            selector: selected.leaf.name(),
-            target: target.to_string(),
-            count: foreign.len(),
-            until: last_sample.and_then(|at| at.checked_add(HISTORY).ok()),
-        }));
+        if !current.pods.is_empty() {
+            relayed = store.relayed_pods(scope, &foreign).await?;
+        }
+        if relayed.is_none() {
+            return Ok(Some(target_down(store, selected, target, foreign.len()).await));
+        }
     }
     if !may_lack_pods {
         return Ok(None);
     }
-    let lacking = match unscraped(selected, &suppliers, &scrapes, workload) {
-        Some(0) => None,
+    let selector = selected.leaf.name();
+    let mut lacking = match unscraped(selected, &suppliers, &scrapes, workload).map(as_replicas) {
+        Some(Replicas::ZERO) => None,
         Some(count) => {
-            let count = as_replicas(count);
             if let Some(target) = current.without_backend.first()
                 && let Some(cause) = backend_down(selected, target, Some(count))
             {
                 return Ok(Some(cause));
             }
-            let selector = selected.leaf.name();
             Some(Cause::UnscrapedPods { selector, count })
         }
         None => silent(store, selected, &suppliers, &scrapes, workload).await?,
     };
+    if let (Some(target), Some(lost)) = (foreign.first(), relayed) {
+        let count = as_replicas(count_lacking(workload, selected.pods_with_data().len(), lost.len()));
+        let (selector, target) = (selected.leaf.name(), target.to_string());
+        let relay = (count > Replicas::ZERO).then_some(Cause::RelayDown {
+            selector,
+            target,
+            count,
+        });
+        lacking = strictest([lacking, relay]);
+    }
     let Some(count) = lacking.as_ref().and_then(Cause::missing_pods) else {
         return Ok(None);
     };
@@ -122,6 +128,25 @@ pub(super) async fn find_selector_loss<S: Store>(
         return Ok(Some(Cause::ChangingPods { count }));
     }
     Ok(lacking)
+}
+
+/// Returns the cause for `count` scrape targets of other workloads that are down. `target` is one of them.
+async fn target_down<S: Store>(
+    store: &S,
+    selected: &Selected<'_, S::Scope>,
+    target: &ScrapeTarget,
+    count: usize,
+) -> Cause {
+    let last_sample = match count {
+        1 => store.last_sample(&selected.scope, target).await,
+        _ => None,
+    };
+    Cause::TargetDown {
+        selector: selected.leaf.name(),
+        target: target.to_string(),
+        count,
+        until: last_sample.and_then(|at| at.checked_add(HISTORY).ok()),
+    }
 }
 
 /// Returns the cause for a scrape target that counts as down because its exporter has lost its backend, if it is one.
@@ -157,14 +182,16 @@ fn unscraped<Scope>(
     let with_port = names(scrapes.known.iter().filter(has_endpoint));
     let counts = |pod: &&PodSeries| has_endpoint(pod) || is_in_jobs(pod) && !with_port.contains(pod.pod.as_str());
     let up = names(scrapes.up.iter().filter(counts));
-    let reached = workload.staying((&up | &selected.pods_with_data()).difference(&down).count());
+    let reached = (&up | &selected.pods_with_data()).difference(&down).count();
+    Some(count_lacking(workload, reached, down.len()))
+}
+
+/// Counts the pods that lack data: the Ready ones beyond those that were `reached`, or those whose scrapes have failed.
+fn count_lacking(workload: Workload, reached: usize, failed: usize) -> usize {
+    let beyond_reached = |pods: Replicas| (pods.get() as usize).saturating_sub(workload.staying(reached));
     // A failed pod keeps its `up` series after it was replaced. It must not count as crash-looping, so count at most
     // the replicas that are not scraped.
-    let crash_looping = down
-        .len()
-        .min((workload.replicas.get() as usize).saturating_sub(reached));
-    let ready = (workload.ready.get() as usize).saturating_sub(reached);
-    Some(ready.max(crash_looping))
+    beyond_reached(workload.ready).max(failed.min(beyond_reached(workload.replicas)))
 }
 
 /// Counts the pods that have stopped pushing their series.

@@ -10,7 +10,8 @@ use autoscaler_core::Failure;
 use autoscaler_core::probe::{down_as_it_began, had_series, had_series_before_the_range, is_fill_looked_at};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes};
+use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget};
+use crate::checks::supplier::{MAX_SERIES, POD_LABELS};
 use crate::plan::{AND_SAME_SERIES, LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
@@ -18,7 +19,9 @@ use crate::response::{Answer, Pick};
 mod interval;
 mod namesakes;
 mod pods;
+mod relays;
 mod rows;
+mod scrapes;
 mod up;
 
 pub(crate) use interval::scrape_intervals;
@@ -30,6 +33,8 @@ pub(crate) use rows::{Row, Rows, row};
 pub(crate) use up::{JOBS, Jobs};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
+/// A gap in a pod's series that is longer than the back-off of a crashing container.
+const LONGEST_BACK_OFF: SignedDuration = SignedDuration::from_mins(10);
 /// The row of the scrape targets that are down. It is not grouped, because `up` lacks the labels of a group. Its value
 /// is the share of the [`Namesakes`] that are up, or at least 1 if an exporter reports that its backend is down.
 const DOWN: &str = "down";
@@ -327,55 +332,6 @@ impl Probe<'_> {
         ))
     }
 
-    /// Returns the probe of the target's pods that are up. Autoscalers never share this probe.
-    pub(crate) fn scrapes_text(&self) -> Option<String> {
-        let offset = offset_text(self.leaf.offset);
-        Some(row("up", &self.by_scraped_pod(|up| format!("{up}{offset} == 1"))?))
-    }
-
-    /// Returns the probe of the target's pods that had an `up` series within `span`.
-    pub(crate) fn known_scrapes_text(&self, span: SignedDuration) -> Option<String> {
-        let seconds = span.as_secs();
-        let offset = offset_text(self.leaf.offset);
-        let known = self.by_scraped_pod(|up| format!("last_over_time({up}[{seconds}s]{offset})"))?;
-        Some(row("known", &known))
-    }
-
-    /// Returns PromQL that applies `expression` to the `up` series of the target's pods, and counts the results by pod.
-    fn by_scraped_pod(&self, expression: impl Fn(String) -> String) -> Option<String> {
-        let own = self.own_pods?;
-        let selectors = BTreeSet::from([own.matchers(), own.with_default_labels().matchers()]);
-        let labels = BTreeSet::from(["job", "instance", "pod", &own.labels.pod].map(label));
-        let labels = Vec::from_iter(labels).join(", ");
-        let series = selectors
-            .iter()
-            .map(|matchers| expression(format!("up{{{}}}", matchers.join(","))));
-        Some(format!(
-            "count by ({labels}) ({})",
-            series.collect::<Vec<_>>().join(" or ")
-        ))
-    }
-
-    /// Reads the results of [`Self::scrapes_text`] and [`Self::known_scrapes_text`].
-    pub(crate) fn scrapes(&self, rows: &Rows<'_>) -> Scrapes {
-        let pod = |row: &Row<'_>| {
-            let named = self.own_pods.map(|own| row.label(&own.labels.pod));
-            PodSeries {
-                pod: named
-                    .filter(|name| !name.is_empty())
-                    .unwrap_or(row.label("pod"))
-                    .to_owned(),
-                target: row.target(),
-                age: NOW,
-            }
-        };
-        Scrapes {
-            up: rows.named("up").map(pod).collect(),
-            known: rows.named("known").map(pod).collect(),
-            jobs: self.jobs.scraped.clone(),
-        }
-    }
-
     /// Returns the probe of the time of a scrape target's last sample within `span`.
     pub(crate) fn last_sample_text(
         &self,
@@ -434,18 +390,21 @@ impl Probe<'_> {
     }
 
     /// Reads the rows about the target's pods. It skips the rows about other pods, which a shared probe also returns.
-    fn pods(&self, rows: &Rows<'_>, name: &str, has_age: bool) -> Result<Vec<PodSeries>, Failure> {
+    fn pods(&self, rows: &Rows<'_>, name: &str, is_current: bool) -> Result<Vec<PodSeries>, Failure> {
         let Some(own) = self.own_pods else {
             return Ok(Vec::new());
         };
         let labels = &own.labels;
-        let is_own =
-            |row: &&Row<'_>| self.group.is_none() || own.contains(row.label(&labels.namespace), row.label(&labels.pod));
+        let is_own = |row: &&Row<'_>| {
+            let pod = row.label(&labels.pod);
+            let is_own = self.group.is_none() || own.contains(row.label(&labels.namespace), pod);
+            is_own && (!is_current || own.is_serving(pod))
+        };
         let pod = |row: &Row<'_>| {
             Ok(PodSeries {
                 pod: row.label(&labels.pod).to_owned(),
                 target: row.target(),
-                age: if has_age { row.age()? } else { NOW },
+                age: if is_current { row.age()? } else { NOW },
             })
         };
         rows.named(name).filter(is_own).map(pod).collect()
@@ -490,9 +449,7 @@ impl Probe<'_> {
         let stayed_up = format!("({stayed_up}) unless on (job, instance) ({recovered})");
         let active = format!("({at_start} or ({stayed_up})) unless on (job, instance) ({down})");
         // The pods of a recent deploy may have had samples only between two of those times.
-        let just_before = self
-            .leaf
-            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, range);
+        let just_before = self.leaf.function_over_range("last_over_time", LONGEST_BACK_OFF, range);
         let had = format!("{just_before} or {}", self.at_any_of(&earlier));
         let resumed = format!("({in_range} unless on (job, instance) ({active})) {AND_SAME_SERIES} ({had})");
         Some(row("resumed", &self.by("count", &[], &resumed)))
@@ -513,10 +470,9 @@ impl Probe<'_> {
 
     /// Returns the probe that counts the suppliers whose series have begun `within` this time.
     pub(crate) fn new_suppliers_text(&self, within: SignedDuration) -> String {
-        // Longer than the back-off of a crashing container, which must not count as new.
         let earlier = self
             .leaf
-            .function_over_range("last_over_time", LOOKBACK_DELTA * 2, within);
+            .function_over_range("last_over_time", LONGEST_BACK_OFF, within);
         let earlier = self.by("count", &POD, &earlier);
         let current = self.by("count", &POD, &self.leaf.instant(NOW));
         let new = self.by("count", &[], &format!("{current} unless {earlier}"));
@@ -525,14 +481,19 @@ impl Probe<'_> {
         row("new", &format!("{new} and {any}"))
     }
 
-    /// Returns the probe that counts the series within `span` that name a pod of the target, or no pod at all.
-    pub(crate) fn maybe_own_text(&self, span: SignedDuration) -> Option<String> {
-        let selectors = self.own_pods?.matchers_unless_foreign().into_iter();
-        let counts = selectors.map(|matchers| {
-            let leaf = self.leaf.alone().within(&matchers);
-            self.by("count", &[], &leaf.function_over_range("last_over_time", span, NOW))
-        });
-        Some(row("maybe_own", &counts.collect::<Vec<_>>().join(" or ")))
+    /// Returns the probe of enough series within `span` to tell their [`Supplier`](super::Supplier): one that names a
+    /// pod of the target in a usual label, one of each `instance` that has none of these labels, and some others.
+    pub(crate) fn suppliers_text(&self, span: SignedDuration) -> Option<String> {
+        let had = |matchers: &[String]| {
+            let leaf = self.leaf.alone().within(matchers);
+            leaf.function_over_range("count_over_time", span, NOW)
+        };
+        let own = self.own_pods?.alternative_matchers().into_iter();
+        let mut series: Vec<_> = own.map(|matcher| format!("topk(1, {})", had(&[matcher]))).collect();
+        let unnamed = had(&POD_LABELS.map(|name| format!(r#"{name}="""#)));
+        series.push(format!("topk({MAX_SERIES}, topk by (instance) (1, {unnamed}))"));
+        series.push(format!("topk({MAX_SERIES}, {})", had(&[])));
+        Some(row("series", &series.join(" or ")))
     }
 
     /// Returns PromQL for the series that existed at any of these offsets.

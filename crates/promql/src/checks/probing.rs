@@ -12,8 +12,8 @@ use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use super::jobs::{current_jobs_text, job_names, other_jobs_text};
-use super::probe::{Jobs, Namesakes, OwnPods, Probe, Rows, matchers, per_pod_matchers, short_list_matcher};
-use super::{Checked, HISTORY, ProbeContext, Store};
+use super::probe::{Jobs, Namesakes, OwnPods, Probe, Row, Rows, matchers, per_pod_matchers, short_list_matcher};
+use super::{Checked, HISTORY, KnownPods, ProbeContext, Store, Supplier};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
 use crate::prometheus::Prometheus;
@@ -350,19 +350,36 @@ impl Store for Probes<'_> {
         Rows::new(&response)?.count("new")
     }
 
-    async fn may_be_own(&self, scope: &Scope) -> Result<bool, Failure> {
-        if self.own_pods.is_none() {
-            return Ok(true);
-        }
-        // The recent series usually decide, and the others cost more to read.
+    async fn supplier(&self, scope: &Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure> {
         let scope = scope.unshared();
+        let mut responses = Vec::new();
+        let mut supplier = Supplier::Unknown;
+        // The recent series usually decide, and the others cost more to read.
         for (kind, span) in [(RequestKind::Probe, RECENT), (RequestKind::PastProbe, HISTORY)] {
-            let response = self.fetch_as(kind, &scope, |probe| probe.maybe_own_text(span)).await?;
-            if Rows::new(&response)?.count("maybe_own")? > 0 {
-                return Ok(true);
+            responses.push(self.fetch_as(kind, &scope, |probe| probe.suppliers_text(span)).await?);
+            let series: Vec<_> = Rows::of_all(&responses)?.named("series").map(Row::series).collect();
+            supplier = pods.supplier(&series);
+            if supplier != Supplier::Other {
+                break;
             }
         }
-        Ok(false)
+        Ok(supplier)
+    }
+
+    async fn relayed_pods(
+        &self,
+        scope: &Scope,
+        targets: &BTreeSet<ScrapeTarget>,
+    ) -> Result<Option<BTreeSet<String>>, Failure> {
+        let filter = Probe::matchers_for(targets);
+        let had = |probe: Probe<'_>, span| probe.relayed_text(&filter, span);
+        let responses = self.fetch_with_past(scope, |_| None, had).await?;
+        let Some(pods) = self.probe(scope).relayed(&Rows::of_all(&responses)?, targets) else {
+            return Ok(None);
+        };
+        let text = |probe: Probe<'_>| probe.shared_pods_text(&filter);
+        let response = self.fetch_as(RequestKind::PastProbe, &scope.unshared(), text).await?;
+        Ok((Rows::new(&response)?.count("shared")? == 0).then_some(pods))
     }
 
     async fn is_steady(&self, scope: &Scope, delay: SignedDuration) -> Result<bool, Failure> {
@@ -388,10 +405,15 @@ impl Store for Probes<'_> {
         }
         let unshared = scope.unshared();
         let known = |probe: Probe<'_>, span| probe.known_scrapes_text(span);
-        let responses = self
+        let mut responses = self
             .fetch_with_past(&unshared, |probe| probe.scrapes_text(), known)
             .await?;
-        Ok(self.probe(scope).scrapes(&Rows::of_all(&responses)?))
+        let (probe, replicas) = (self.probe(scope), self.context.workload.replicas.get() as usize);
+        if probe.may_have_strangers(&Rows::of_all(&responses)?, replicas) {
+            let values = |probe: Probe<'_>, span| Some(probe.selected_values_text(span));
+            responses.extend(self.fetch_with_past(&unshared, |_| None, values).await?);
+        }
+        Ok(probe.scrapes(&Rows::of_all(&responses)?, replicas))
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {

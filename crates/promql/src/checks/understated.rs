@@ -7,7 +7,7 @@ use autoscaler_core::{Cause, Failure};
 use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Checked, NEW_FOR, ProbeContext, Store, loss};
+use super::{Checked, KnownPods, NEW_FOR, ProbeContext, Store, Supplier, loss};
 use crate::plan::LOOKBACK_DELTA;
 
 /// How long a recovered replica counts for a selector without a range. That reads only the newest sample, so the pod
@@ -71,13 +71,18 @@ pub(super) async fn unready_replicas<S: Store>(
     selectors: &[Selected<'_, S::Scope>],
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
+    let pods = KnownPods {
+        names: context.pod_names.as_ref(),
+        addresses: &[],
+        started: context.readiness_loss.started().unwrap_or_default(),
+    };
     let mut longest_first: Vec<_> = selectors.iter().map(|it| (recovery(it), it)).collect();
     longest_first.sort_by_key(|(period, _)| Reverse(*period));
     for (period, Selected { scope, current, .. }) in longest_first {
         let Some(cause) = context.unready_within(period) else {
             break;
         };
-        if !current.pods.is_empty() || store.may_be_own(scope).await? {
+        if !current.pods.is_empty() || pods.names.is_none() || store.supplier(scope, pods).await? != Supplier::Other {
             return Ok(Some(cause));
         }
     }

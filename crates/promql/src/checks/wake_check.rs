@@ -12,6 +12,7 @@ use super::HISTORY;
 use super::facts::ScrapeTarget;
 use super::probe::{Probe, Row, Rows, matchers, row, scrape_intervals};
 use super::ranges::short_range;
+use super::supplier::{KnownPods, MAX_SERIES, Supplier};
 use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlanError, PlannedQuery};
 use crate::pod_names::PodNames;
@@ -19,8 +20,12 @@ use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
 
-/// The maximum number of series that are examined for each selector.
-const MAX_SERIES: usize = 64;
+/// The time after a scale to zero within which a series counts as having ended with the last pod. It covers the pod's
+/// termination, and the five minutes for which Prometheus finds a pushed series.
+pub const ENDS_WITHIN: SignedDuration = SignedDuration::from_mins(7);
+
+/// A series without a sample for this long before a scale to zero had ended already.
+const LAST_SCRAPE: SignedDuration = SignedDuration::from_secs(90);
 
 /// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
 /// counts.
@@ -39,10 +44,7 @@ enum Origin {
 /// One wake check.
 struct Check<'a> {
     prometheus: &'a Prometheus,
-    /// The names and addresses of the target's current pods.
-    addresses: &'a [String],
-    /// The pattern of the target's pod names, which also matches pods that no longer exist.
-    names: Option<&'a PodNames>,
+    pods: KnownPods<'a>,
     deadline: Instant,
 }
 
@@ -70,8 +72,11 @@ impl Prometheus {
         }
         let check = Check {
             prometheus: self,
-            addresses,
-            names,
+            pods: KnownPods {
+                names,
+                addresses,
+                ..KnownPods::default()
+            },
             deadline,
         };
         // If the metric has a `series` field, check only the series that it selects. Those of other services do not
@@ -96,6 +101,41 @@ impl Prometheus {
             _ => Ok(None),
         }
     }
+
+    /// Reports a query whose series, although another workload supplied them, ended when the target lost its last pod.
+    /// That was `asleep_for` ago. `names` matches its earlier pods.
+    pub async fn ended_with_last_pod(
+        &self,
+        query: &PlannedQuery,
+        asleep_for: SignedDuration,
+        names: Option<&PodNames>,
+        deadline: Instant,
+    ) -> Result<Option<Cause>, Failure> {
+        let Ok(plan) = query.plan() else { return Ok(None) };
+        let check = Check {
+            prometheus: self,
+            pods: KnownPods {
+                names,
+                ..KnownPods::default()
+            },
+            deadline,
+        };
+        let picked = Probe::group(query).as_ref().map(matchers).unwrap_or_default();
+        let (mut gone, mut first) = (Vec::new(), None);
+        for whole in &plan.leaves {
+            let leaf = whole.alone().within(&picked);
+            if !check.has_ended(&leaf, asleep_for).await? {
+                continue;
+            }
+            gone.push(&whole.selector);
+            // The series of the target's own pods are expected to end.
+            if first.is_none() && check.origin(leaf.delayed(asleep_for)).await? == Origin::Independent {
+                first = Some(leaf.name());
+            }
+        }
+        let selector = first.filter(|_| !query.depends_on_series_without(&gone));
+        Ok(selector.map(|selector| Cause::EndedWithLastPod { selector }))
+    }
 }
 
 impl Origin {
@@ -112,10 +152,21 @@ impl Origin {
 }
 
 impl Check<'_> {
+    /// Returns whether a selector had series `ago`, had none soon after, and has none now.
+    async fn has_ended(&self, leaf: &Leaf, ago: SignedDuration) -> Result<bool, Failure> {
+        let recent = leaf.function_over_range("count_over_time", LAST_SCRAPE, ago);
+        let soon_after = (ago - ENDS_WITHIN).max(SignedDuration::ZERO);
+        let [then, after, now] = [ago, soon_after, SignedDuration::ZERO].map(|ago| leaf.instant(ago));
+        let ended = format!("count({recent}) and count({then}) unless count({after}) unless count({now})");
+        let text = row("ended", &ended).into();
+        let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
+        Ok(Rows::new(&response)?.count("ended")? > 0)
+    }
+
     /// Returns the origin of a selector's series. It checks the current series first, because the history costs more to
     /// read.
     async fn origin(&self, leaf: Leaf) -> Result<Origin, Failure> {
-        let others: Vec<_> = self.names.iter().map(|names| names.matcher("pod", "!~")).collect();
+        let others: Vec<_> = self.pods.names.iter().map(|names| names.matcher("pod", "!~")).collect();
         let (all, others) = (&leaf.selector, leaf.selector.within(&others));
         let history = |range| format!("count_over_time({range})");
         let mut origin = Origin::NoSeries;
@@ -125,7 +176,7 @@ impl Check<'_> {
         ] {
             let response = self.some_of(&series).await?;
             let rows = Rows::new(&response)?;
-            let is_own = |row: &&Row<'_>| row.labels.values().any(|label| self.is_own(label));
+            let is_own = |row: &&Row<'_>| self.pods.supplier(&[row.series()]) == Supplier::Own;
             let (own, foreign): (Vec<_>, Vec<_>) = rows.named("series").partition(is_own);
             if !own.is_empty() {
                 origin = origin.max(Origin::OwnPods);
@@ -136,7 +187,7 @@ impl Check<'_> {
             }
         }
         // The queries above exclude the target's pods by name, so check whether those pods had series.
-        if origin == Origin::NoSeries && self.names.is_some() {
+        if origin == Origin::NoSeries && self.pods.names.is_some() {
             let response = self.some_of(&history(all.range(HISTORY, leaf.offset))).await?;
             if Rows::new(&response)?.named("series").next().is_some() {
                 origin = Origin::OwnPods;
@@ -168,8 +219,10 @@ impl Check<'_> {
             let ScrapeTarget { job, instance } = &target;
             // Without a pod label, a series cannot be matched by pod name. Assume that it came from an earlier pod of
             // the target if its scrape target is gone, and its job also scrapes the target's current pods.
-            let is_named = self.names.is_some() && !series.label("pod").is_empty();
-            let scrapes_own = targets.iter().any(|it| it.job == *job && self.is_own(&it.instance));
+            let is_named = self.pods.names.is_some() && !series.label("pod").is_empty();
+            let scrapes_own = targets
+                .iter()
+                .any(|it| it.job == *job && self.pods.has_address(&it.instance));
             if leaf.selector.is_recorded(instance) {
                 Origin::RecordingRule
             } else if scrapes_own && !is_named && !instance.is_empty() && !targets.contains(&target) {
@@ -195,7 +248,7 @@ impl Check<'_> {
     fn jobs_text(&self, leaf: &Leaf, series: &[&Row<'_>], large: &BTreeSet<String>) -> String {
         let any_of = |values: BTreeSet<&str>| values.into_iter().map(escaped).collect::<Vec<_>>().join("|");
         let of_series = |label| any_of(series.iter().map(|row| row.label(label)).collect());
-        let own = any_of(self.addresses.iter().map(String::as_str).collect());
+        let own = any_of(self.pods.addresses.iter().map(String::as_str).collect());
         let instances = quoted(&format!(r"{}|\[?({own})\]?([.:].*)?", of_series("instance")));
         let jobs = format!("job=~{}", quoted(&of_series("job")));
         let relevant = format!("up{{{jobs},instance=~{instances}}}");
@@ -222,16 +275,5 @@ impl Check<'_> {
             rows.push(row("slow", &slow));
         }
         rows.join(" or ")
-    }
-
-    /// Returns whether a label value names one of the target's pods, as in `web-0`, `10.0.0.7:8080`, `[fd00::7]:8080`
-    /// or `web-0.web.shop.svc:8080`.
-    fn is_own(&self, label: &str) -> bool {
-        let host = label.rsplit_once(':').map_or(label, |(host, _)| host);
-        let host = host.trim_matches(['[', ']']);
-        let name = host.split('.').next().unwrap_or(host);
-        self.addresses
-            .iter()
-            .any(|own| [label, host, name].contains(&own.as_str()))
     }
 }

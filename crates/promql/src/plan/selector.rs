@@ -77,6 +77,21 @@ impl Selector {
         quoted_name.unwrap_or(&self.name)
     }
 
+    /// Returns the labels that the matchers name, in PromQL syntax, except the metric's name.
+    pub(crate) fn labels(&self) -> Vec<&str> {
+        let mut labels = Vec::new();
+        for matcher in &self.matchers {
+            let end = match matcher.chars().next() {
+                Some(quote @ ('"' | '\'' | '`')) => matcher[1..].find(quote).map(|index| index + 2),
+                _ => matcher.find(['=', '!']),
+            };
+            labels.extend(end.map(|end| &matcher[..end]));
+        }
+        labels.retain(|name| *name != METRIC_NAME && !name.contains('\\'));
+        labels.dedup();
+        labels
+    }
+
     /// Returns the selector with additional label matchers.
     #[must_use]
     pub fn within(&self, further: &[String]) -> Self {

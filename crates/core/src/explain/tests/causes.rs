@@ -100,6 +100,12 @@ fn each_data_check_has_its_own_message() {
         Cause::MostlyUnready { is_outage: false },
         Cause::MostlyUnready { is_outage: true },
         Cause::UnfinishedRollout { unready: count },
+        Cause::RelayDown {
+            selector: selector(),
+            target: r#"{job="kubelet", instance="node-a:10250"}"#.to_owned(),
+            count,
+        },
+        Cause::EndedWithLastPod { selector: selector() },
         Cause::FadingRates {
             selector: selector(),
             pods: ["web-0", "web-1"].map(str::to_owned).into(),

@@ -102,6 +102,7 @@ pub(crate) fn probe_context(seen: &Seen, metric: &QueryMetric, history: &History
     ProbeContext {
         namespace: seen.namespace.clone(),
         pod_names: name_pattern(seen).or_else(|| watched_names(seen)),
+        serving_pods: active_replica_set(seen),
         workload: Workload::new(observed.replicas, observed.ready, history, look_back, seen.now),
         readiness_loss: seen.readiness_loss.clone(),
         ..metric.checks.clone()
@@ -146,7 +147,7 @@ async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Res
 
 /// Returns the pattern that the names of the target's pods follow. Returns `None` if the target's kind has no known
 /// pattern, or if the pods of another workload could match it.
-fn name_pattern(seen: &Seen) -> Option<PodNames> {
+pub(super) fn name_pattern(seen: &Seen) -> Option<PodNames> {
     let name = &seen.reference.name;
     match seen.shape_of_pods() {
         Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => None,
@@ -155,6 +156,16 @@ fn name_pattern(seen: &Seen) -> Option<PodNames> {
         Shape::ReplicaSet => Some(PodNames::for_replica_set(name)),
         Shape::Custom => None,
     }
+}
+
+/// Returns the pods of a blue-green Argo Rollout's active ReplicaSet, which the selector of its scale names.
+fn active_replica_set(seen: &Seen) -> Option<PodNames> {
+    if seen.target.shape != Shape::Custom || name_pattern(seen).is_none() {
+        return None;
+    }
+    let mut terms = seen.target.selector.as_ref()?.split(',');
+    let hash = terms.find_map(|term| term.strip_prefix("rollouts-pod-template-hash="))?;
+    Some(PodNames::for_replica_set(&format!("{}-{hash}", seen.reference.name)))
 }
 
 /// Returns the names of the target's current pods, if the operator watches them anyway.

@@ -6,13 +6,10 @@ use std::sync::OnceLock;
 use regex_lite::Regex;
 
 use crate::checks::ProbeContext;
+use crate::checks::supplier::POD_LABELS;
 use crate::pod_names::PodNames;
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Pick, PodLabels};
-
-/// The labels that name a pod in the Prometheus Operator, in OTLP, and in older scrape configurations. If an exporter
-/// relays a pod's series, Prometheus renames their `pod` to `exported_pod`.
-const POD_LABELS: [&str; 4] = ["pod", "exported_pod", "k8s_pod_name", "kubernetes_pod_name"];
 
 /// A filter for the series of the target's pods, by a pod label and a namespace label.
 #[derive(Debug)]
@@ -21,6 +18,7 @@ pub(crate) struct OwnPods<'a> {
     namespace: &'a str,
     names: &'a PodNames,
     pattern: OnceLock<Option<Regex>>,
+    serving: Option<Regex>,
 }
 
 impl<'a> OwnPods<'a> {
@@ -31,44 +29,42 @@ impl<'a> OwnPods<'a> {
             namespace: &context.namespace,
             names: context.pod_names.as_ref()?,
             pattern: OnceLock::new(),
+            serving: context.serving_pods.as_ref().and_then(PodNames::regex),
         })
     }
 
-    /// Returns the same filter with the default labels `pod` and `namespace`. The `up` series may use those instead of
-    /// the labels configured in `perPod`.
-    pub(crate) fn with_default_labels(&self) -> Self {
-        Self {
-            labels: PodLabels::default(),
-            pattern: OnceLock::new(),
-            ..*self
-        }
+    /// Returns the matchers that select the pods' series.
+    pub(crate) fn matchers(&self) -> Vec<String> {
+        self.matchers_on(&self.labels)
     }
 
-    /// Returns the matchers that select the pods' series. The namespace label may be absent, because a Prometheus for a
-    /// single namespace may not add it.
-    pub(crate) fn matchers(&self) -> Vec<String> {
+    /// Returns the matchers on these labels. The namespace label may be absent, because a Prometheus for a single
+    /// namespace may not add it.
+    pub(crate) fn matchers_on(&self, labels: &PodLabels) -> Vec<String> {
         let namespace = quoted(&format!("({}|)", escaped(self.namespace)));
         vec![
-            format!("{}=~{namespace}", label(&self.labels.namespace)),
-            self.names.matcher(&self.labels.pod, "=~"),
+            format!("{}=~{namespace}", label(&labels.namespace)),
+            self.names.matcher(&labels.pod, "=~"),
         ]
     }
 
-    /// Returns alternative sets of matchers for the series that name a pod of the target in any usual label, or no pod.
-    pub(crate) fn matchers_unless_foreign(&self) -> Vec<Vec<String>> {
+    /// Returns one matcher for each usual label in which a series can name a pod of the target.
+    pub(crate) fn alternative_matchers(&self) -> Vec<String> {
         let mut labels = BTreeSet::from(POD_LABELS);
         labels.insert(&self.labels.pod);
-        let unnamed = labels.iter().map(|name| format!(r#"{}="""#, label(name))).collect();
-        let own = labels.iter().map(|name| vec![self.names.matcher(name, "=~")]);
-        own.chain([unnamed]).collect()
+        labels.iter().map(|name| self.names.matcher(name, "=~")).collect()
+    }
+
+    /// Returns whether a pod of the target counts toward its replicas. The pods of a preview do not.
+    pub(crate) fn is_serving(&self, pod: &str) -> bool {
+        self.serving.as_ref().is_none_or(|serving| serving.is_match(pod))
     }
 
     /// Returns whether [`Self::matchers`] selects a pod.
     pub(crate) fn contains(&self, namespace: &str, pod: &str) -> bool {
-        let compile = || Regex::new(&format!("^(?:{})$", self.names.0)).ok();
         let is_named = || {
             self.pattern
-                .get_or_init(compile)
+                .get_or_init(|| self.names.regex())
                 .as_ref()
                 .is_some_and(|names| names.is_match(pod))
         };

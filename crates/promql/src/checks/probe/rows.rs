@@ -7,6 +7,7 @@ use autoscaler_core::{Failure, FailureClass};
 use jiff::SignedDuration;
 
 use crate::checks::facts::ScrapeTarget;
+use crate::checks::supplier::SeriesLabels;
 use crate::response::{Answer, Labels, Value};
 
 /// The label that says which part of a probe a result belongs to.
@@ -76,6 +77,11 @@ impl<'a> Row<'a> {
     /// Returns the value of a label, which is empty if the label is absent.
     pub(crate) fn label(&self, name: &str) -> &'a str {
         self.labels.get(name).unwrap_or_default()
+    }
+
+    /// Returns the labels of the series, without that of the row.
+    pub(crate) fn series(&self) -> SeriesLabels<'a> {
+        self.labels.pairs().filter(|(name, _)| *name != ROW).collect()
     }
 
     pub(crate) fn target(&self) -> ScrapeTarget {

@@ -91,6 +91,11 @@ fn probes_of_the_readmes_query() {
         ("past_pods, 6 h", probe.past_pods_text(HISTORY).unwrap()),
         ("scrapes", probe.scrapes_text().unwrap()),
         ("scrapes, 6 h", probe.known_scrapes_text(HISTORY).unwrap()),
+        ("relayed_pods, 6 h", probe.relayed_text(&of_down, HISTORY).unwrap()),
+        (
+            "the same, if they are all own",
+            probe.shared_pods_text(&of_down).unwrap(),
+        ),
         ("last_sample, 6 h", probe.last_sample_text(&down, HISTORY)),
         ("resumed", probe.resumed_text().unwrap()),
         (
@@ -98,7 +103,7 @@ fn probes_of_the_readmes_query() {
             probe.targets_text(),
         ),
         ("is_replaced, in two parts", probe.replaced_text(2).unwrap()),
-        ("may_be_own, 6 h", probe.maybe_own_text(HISTORY).unwrap()),
+        ("supplier, 6 h", probe.suppliers_text(HISTORY).unwrap()),
         ("new_suppliers", probe.new_suppliers_text(SignedDuration::from_mins(2))),
         ("is_steady", probe.steady_text()),
         ("series_with_rate", probe.with_rate_text().unwrap()),
@@ -118,7 +123,7 @@ fn r2_probe_selects_the_target_pods_by_name_and_namespace() {
     let own = r#"{namespace=~"(shop|)",pod=~"my\\.db-[0-9]+"}"#;
     with_probe("sum(m)", |probe| {
         assert!(probe.current_text().contains(&format!("timestamp(m{own})")));
-        assert!(probe.scrapes_text().unwrap().contains(&format!("up{own} == 1")));
+        assert!(probe.scrapes_text().unwrap().contains(&format!("(up{own})")));
     });
 }
 
@@ -179,7 +184,8 @@ fn probes_fit_the_16_kib_limit_of_victoria_metrics_for_any_number_of_pods() {
             probe.current_text(),
             probe.resumed_text().unwrap(),
             probe.replaced_text(20).unwrap(),
-            probe.maybe_own_text(HISTORY).unwrap(),
+            probe.shared_pods_text(&[]).unwrap(),
+            probe.suppliers_text(HISTORY).unwrap(),
             probe.scrapes_text().unwrap() + &probe.known_scrapes_text(HISTORY).unwrap(),
         ] {
             assert!(text.len() < 16 << 10, "{count} pods: {} bytes", text.len());

@@ -1,0 +1,52 @@
+//! Records how many replicas are Ready. For a kind without `status.readyReplicas`, it counts the pods (R2).
+
+use autoscaler_core::Replicas;
+use autoscaler_core::history::{ReadinessLoss, ReadyReplicas};
+use jiff::Timestamp;
+
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::spec::CompiledSpec;
+use crate::workload::pods::{PodsError, TargetPod};
+use crate::workload::scale_target::TargetView;
+
+/// Returns whether the lock needs the target's pods, because the target has never reported its Ready replicas.
+pub(super) fn must_count_pods(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView) -> bool {
+    memory.reports_ready |= target.ready.is_some();
+    !memory.reports_ready && spec.queries().any(|it| it.checks.has_lock)
+}
+
+/// Records the Ready replicas. If the target does not report them, sets `target.ready` from its `pods`.
+pub(super) fn note(
+    memory: &mut Memory,
+    spec: &CompiledSpec,
+    target: &mut TargetView,
+    pods: &Result<Option<Vec<TargetPod>>, PodsError>,
+    now: Timestamp,
+) {
+    if !memory.reports_ready {
+        match pods {
+            // Without any pod, the replicas may be something else, such as machines.
+            Ok(Some(pods)) if !pods.is_empty() => target.ready = Some(count_ready(pods)),
+            // The pods may well be Ready, so their number must not count as 0.
+            Err(PodsError::NotListed(_) | PodsError::Stale(_) | PodsError::Call(_)) => return,
+            Err(PodsError::Forbidden(_)) => memory.readiness_loss = ReadinessLoss::default(),
+            Ok(_) | Err(_) => {}
+        }
+    }
+    let mut observed = ReadyReplicas::default();
+    observed.ready = target.ready;
+    observed.replicas = target.replicas.unwrap_or_default();
+    observed.template = target.template.as_deref();
+    observed.version = &target.resource_version;
+    observed.progress_deadline = target.progress_deadline;
+    let locking = spec.queries().filter(|it| it.checks.has_lock);
+    let look_back = locking.map(|it| it.query.look_back()).max();
+    let readiness = &mut memory.history.readiness;
+    observed.record(readiness, &mut memory.readiness_loss, &spec.policy, look_back, now);
+}
+
+fn count_ready(pods: &[TargetPod]) -> Replicas {
+    let staying = pods.iter().map(|own| &own.pod).filter(|pod| !pod.terminating);
+    let ready = staying.filter(|pod| pod.ready.is_some_and(|ready| ready.status == Some(true)));
+    Replicas::saturating(ready.count() as i128)
+}
