@@ -233,6 +233,7 @@ async fn r25_series_that_ended_with_the_last_pod_raise_a_warning(
         json!({"name": "lag", "prometheus": prometheus, "target": {"averageValue": 100}, "whenMissing": "Zero"});
     let spec = json!({"minReplicas": 0, "metrics": [metric]});
     env.create(&env.beta("StatefulSet", "web", spec)).await;
+    env.wait_condition("web", "Ready", "True", "Asleep").await;
     let asleep = env.wait_status("web", "asleepSince", |status| status.asleep_since.clone());
     let since = Time(asleep.await.0 - Duration::from_mins(20));
     let operator = env
