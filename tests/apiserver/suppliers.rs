@@ -84,11 +84,28 @@ fn dead_node(store: &mut Store, has_fault: bool) -> &'static str {
     "sum(load)"
 }
 
-/// Each gateway has half of each pod's load, so every pod keeps a series.
+/// Each gateway has half of each pod's load, so every pod keeps a series. The first was added later.
 fn two_gateways(store: &mut Store, has_fault: bool) -> &'static str {
-    kubelet(store, "one", 0..10, load_of_a_pod(has_fault) / 2.0, false);
-    kubelet(store, "two", 0..10, load_of_a_pod(has_fault) / 2.0, has_fault);
+    let load = load_of_a_pod(has_fault) / 2.0;
+    for pod in 0..10 {
+        store.add(
+            &format!(r#"load{{job="gateway",instance="one",pod="web-{pod}"}}"#),
+            (18, 0),
+            load,
+        );
+    }
+    kubelet(store, "two", 0..10, load, has_fault);
     "sum(load)"
+}
+
+/// The query selects one pod, and an evicted pod stays in `up`. With the fault, seven more are not scraped.
+fn leader_beside_an_evicted_pod(store: &mut Store, has_fault: bool) -> &'static str {
+    for pod in 0..11 {
+        let role = if pod == 0 { "leader" } else { "follower" };
+        let labels = format!(r#"job="web",instance="a-{pod}:80",pod="web-{pod}",role="{role}""#);
+        store.target(&labels, 300.0, pod == 10 || has_fault && pod > 2);
+    }
+    r#"sum(load{role="leader"})"#
 }
 
 /// Without the fault, the brokers of the other namespace fail.
@@ -131,6 +148,7 @@ fn leader_in_two_clusters(store: &mut Store, has_fault: bool) -> &'static str {
 #[case::dead_node(dead_node, "is down, so 5")]
 #[case::two_gateways(two_gateways, "is down")]
 #[case::brokers_of_two_namespaces(brokers_of_two_namespaces, "is down")]
+#[case::leader_beside_an_evicted_pod(leader_beside_an_evicted_pod, "7 of the target's pods")]
 #[case::two_clusters(two_clusters, "8 of the target's pods")]
 #[case::leader_in_two_clusters(leader_in_two_clusters, "8 of the target's pods")]
 #[tokio::test]
@@ -175,6 +193,7 @@ pub(crate) async fn turn_unready(env: &TestEnv, count: usize) {
 #[case::relayed(r#"instance="gpu",pod="exporter-a",exported_pod="web-#""#, 10, true)]
 #[case::relayed_in_another_label(r#"instance="gateway",source="web-#""#, 10, true)]
 #[case::own_without_a_pod_label(r#"instance="10.0.0.#:80""#, 10, true)]
+#[case::own_behind_a_collector(r#"instance="otel:8889",exported_instance="10.0.0.#:80""#, 10, true)]
 #[case::recording_rule(r#"shard="a""#, 1, true)]
 #[case::relayed_for_another_workload(r#"instance="gpu",pod="exporter-a",exported_pod="db-#""#, 10, false)]
 #[case::broker_outside_the_cluster(r#"instance="mq-#:80""#, 1, false)]

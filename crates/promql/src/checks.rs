@@ -34,7 +34,7 @@
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
 //! | `never_seen.rs` | before a scale-down on a default result, without `whenMissing` | whether any selector had series (6 h) | warns if none had |
 //! | `wake_check.rs` | before a scale to zero | where the series come from (6 h) | keeps a replica if nothing could wake the target |
-//! | `wake_check.rs` | once after a scale to zero, for an empty or default result | whether the series ended with the last pod | if so, the result does not count as 0 |
+//! | `ended.rs` | after a scale to zero, for an empty or default result | whether the series ended with the last pod | if so, the result does not count as 0 |
 //! | `timing.rs` | now and then, between evaluations | the times of recent samples | evaluations follow the scrape; late samples get probed |
 //!
 //! `probe/snapshots` has the PromQL of those that the README's autoscaler can send. It has no long range, no default

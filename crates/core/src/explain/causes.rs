@@ -89,7 +89,7 @@ pub fn cause(cause: &Cause) -> String {
                 pods(*count),
                 short(selector)
             ),
-            "when it is up, or when those pods run on other nodes",
+            "when the scrape target is up, or when those pods run on other nodes",
         ),
         Cause::SilentPods { selector, count } => hold(
             &format!("{} is missing from {}", short(selector), pods(*count)),
@@ -225,8 +225,8 @@ pub fn cause(cause: &Cause) -> String {
             empty result means no load"
             .to_owned(),
         Cause::EndedWithLastPod { selector } => format!(
-            "the series of {} ended with the target's last pod, so new work may not wake the target: make their \
-             exporter report them without a client, or set minReplicas: 1",
+            "the series of {} ended when the target's last pod stopped, so new work may not wake the target: configure \
+             the exporter to report them while no consumer is connected, or set minReplicas: 1",
             short(selector)
         ),
         Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),

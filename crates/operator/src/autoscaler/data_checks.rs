@@ -10,9 +10,12 @@ pub(crate) struct DataChecksState {
     pub had_value: Vec<Arc<str>>,
     /// The query results whose rates had enough samples at their last check (R41).
     pub checked_results: Vec<CheckedResult>,
-    /// The queries whose series did not end with the last pod, each with the start of that sleep (R25).
-    pub outlived_pods: Vec<(Arc<str>, Timestamp)>,
+    /// The queries whose series did not end with the last pod (R25).
+    pub passed_sleep_check: Vec<PassedQuery>,
 }
+
+/// A query, and the start of the sleep for which it was checked.
+pub(crate) type PassedQuery = (Arc<str>, Timestamp);
 
 /// A kind of result for which the samples of a query's rates were checked.
 #[derive(Debug, PartialEq, Eq)]

@@ -23,8 +23,8 @@ pub(crate) struct Memory {
     pub history: History,
     /// The recent Ready counts, if a rule needs them (R2, R8, R25).
     pub readiness_loss: ReadinessLoss,
-    /// Whether the target has had `status.readyReplicas`. Many kinds omit that field when it is 0.
-    pub reports_ready: bool,
+    /// Where the number of Ready replicas has come from.
+    pub ready_source: ReadySource,
     /// The UID of the target that the history belongs to.
     pub target_uid: Option<String>,
     /// The handle that keeps the target's kind watched. `None` while the autoscaler is paused or invalid.
@@ -50,6 +50,16 @@ pub(crate) struct Memory {
     pub denied_read: Denial<()>,
     /// The last write of a replica count, if it was denied.
     pub denied_write: Denial<Replicas>,
+}
+
+/// The source of a target's number of Ready replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReadySource {
+    Unknown,
+    /// The operator counts the pods.
+    Pods,
+    /// The target has had `status.readyReplicas`. Many kinds omit that field when it is 0.
+    Status,
 }
 
 impl Memory {
@@ -84,7 +94,7 @@ impl Memory {
             cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
             target_uid: status.target_uid.clone(),
             sources: ResolvedSources::remembered(status.sources.clone()),
-            reports_ready: false,
+            ready_source: ReadySource::Unknown,
             target_kind: None,
             unconfirmed: None,
             confirmed: None,
@@ -131,7 +141,7 @@ impl Memory {
         if self.target_uid.as_deref() != Some(uid) {
             if self.target_uid.is_some() {
                 self.history = History::default();
-                self.reports_ready = false;
+                self.ready_source = ReadySource::Unknown;
                 self.readiness_loss = ReadinessLoss::default();
                 self.shortage = None;
                 self.latencies.clear();

@@ -83,12 +83,12 @@ pub(super) async fn read(
     }
 
     if let Some(since) = autoscaler.memory.history.sleep.since {
-        let due = asleep::find_due(&seen, since, &mut autoscaler.data_checks.outlived_pods);
+        let due = asleep::find_due(&seen, since, &mut autoscaler.data_checks.passed_sleep_check);
         if !due.is_empty() {
             let mut passed = Vec::new();
             let check = Box::pin(asleep::check(context, seen, since, due, &mut passed));
             seen = wait_for(context, autoscaler, stop, check).await?;
-            autoscaler.data_checks.outlived_pods.extend(passed);
+            autoscaler.data_checks.passed_sleep_check.extend(passed);
         }
     }
 

@@ -29,6 +29,7 @@ use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, QueryMetric};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
+use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
 pub(crate) use conditions::ConditionChange;
 
@@ -300,13 +301,16 @@ fn queries_of<'a>(seen: &'a Seen, step: &'a MetricStep) -> impl Iterator<Item = 
 
 /// Returns a note on why the lock for unready replicas cannot work, if their number is unknown (R2).
 fn lock_is_off(seen: &Seen, step: &MetricStep) -> Option<String> {
-    let is_known = seen.target.ready.is_some() || seen.readiness_loss.started().is_some();
-    if is_known || seen.observation.replicas == Replicas::ZERO || !queries_of(seen, step).any(|it| it.checks.has_lock) {
+    let has_lock = queries_of(seen, step).any(|it| it.checks.has_lock);
+    if !has_lock || seen.target.ready.is_some() || seen.observation.replicas == Replicas::ZERO {
         return None;
     }
     let why = match &seen.pods {
-        Ok(_) => "no pod matches its selector".to_owned(),
+        Err(error @ (PodsError::NotListed(_) | PodsError::Stale(_))) => error.to_string(),
+        // The target has had Ready replicas, so now it has none.
+        _ if seen.readiness_loss.started().is_some() => return None,
         Err(error) => error.to_string(),
+        Ok(_) => "no pod matches its selector".to_owned(),
     };
     Some(format!(
         "unready pods do not block scaling down, because the target has no status.readyReplicas, and {why}"

@@ -94,7 +94,6 @@ pub(super) async fn find_selector_loss<S: Store>(
     if !may_lack_pods {
         return Ok(None);
     }
-    let selector = selected.leaf.name();
     let mut lacking = match unscraped(selected, &suppliers, &scrapes, workload).map(as_replicas) {
         Some(Replicas::ZERO) => None,
         Some(count) => {
@@ -103,19 +102,21 @@ pub(super) async fn find_selector_loss<S: Store>(
             {
                 return Ok(Some(cause));
             }
+            let selector = selected.leaf.name();
             Some(Cause::UnscrapedPods { selector, count })
         }
         None => silent(store, selected, &suppliers, &scrapes, workload).await?,
     };
     if let (Some(target), Some(lost)) = (foreign.first(), relayed) {
         let count = as_replicas(count_lacking(workload, selected.pods_with_data().len(), lost.len()));
-        let (selector, target) = (selected.leaf.name(), target.to_string());
-        let relay = (count > Replicas::ZERO).then_some(Cause::RelayDown {
-            selector,
-            target,
-            count,
-        });
-        lacking = strictest([lacking, relay]);
+        if count > Replicas::ZERO {
+            let relay = Cause::RelayDown {
+                selector: selected.leaf.name(),
+                target: target.to_string(),
+                count,
+            };
+            lacking = strictest([lacking, Some(relay)]);
+        }
     }
     let Some(count) = lacking.as_ref().and_then(Cause::missing_pods) else {
         return Ok(None);

@@ -11,7 +11,7 @@ use autoscaler_core::probe::{down_as_it_began, had_series, had_series_before_the
 use jiff::{SignedDuration, Timestamp};
 
 use crate::checks::facts::{Current, PodSeries, Range, ScrapeTarget};
-use crate::checks::supplier::{MAX_SERIES, POD_LABELS};
+use crate::checks::supplier::{INSTANCE_LABELS, MAX_SERIES, POD_LABELS};
 use crate::plan::{AND_SAME_SERIES, LOOKBACK_DELTA, Leaf, PlannedQuery, offset_text};
 use crate::quoting::{escaped, label, quoted};
 use crate::response::{Answer, Pick};
@@ -491,7 +491,8 @@ impl Probe<'_> {
         let own = self.own_pods?.alternative_matchers().into_iter();
         let mut series: Vec<_> = own.map(|matcher| format!("topk(1, {})", had(&[matcher]))).collect();
         let unnamed = had(&POD_LABELS.map(|name| format!(r#"{name}="""#)));
-        series.push(format!("topk({MAX_SERIES}, topk by (instance) (1, {unnamed}))"));
+        let instance = INSTANCE_LABELS.join(", ");
+        series.push(format!("topk({MAX_SERIES}, topk by ({instance}) (1, {unnamed}))"));
         series.push(format!("topk({MAX_SERIES}, {})", had(&[])));
         Some(row("series", &series.join(" or ")))
     }

@@ -10,6 +10,9 @@ use crate::pod_names::PodNames;
 /// relays a pod's series, Prometheus renames their `pod` to `exported_pod`.
 pub(super) const POD_LABELS: [&str; 4] = ["pod", "exported_pod", "k8s_pod_name", "kubernetes_pod_name"];
 
+/// The labels that identify the process that a series comes from, also behind a collector or a federation.
+pub(super) const INSTANCE_LABELS: [&str; 2] = ["instance", "exported_instance"];
+
 /// The maximum number of series that are examined for each selector.
 pub(super) const MAX_SERIES: usize = 64;
 
@@ -35,11 +38,11 @@ pub struct KnownPods<'a> {
     /// The names and addresses of the current pods.
     pub addresses: &'a [String],
     /// The most pods that have been Ready at the same time.
-    pub started: Replicas,
+    pub peak_ready: Replicas,
 }
 
 impl KnownPods<'_> {
-    /// Returns who supplies these series. Of those that name no pod, they must include one for each `instance`.
+    /// Returns who supplies these series. If series have no pod label, the caller must pass one for each instance.
     pub fn supplier(&self, series: &[SeriesLabels<'_>]) -> Supplier {
         let pattern = self.names.and_then(PodNames::regex);
         let is_own = |value| self.has_address(value) || pattern.as_ref().is_some_and(|it| it.is_match(value));
@@ -49,14 +52,16 @@ impl KnownPods<'_> {
         let mut instances = BTreeSet::new();
         for labels in series {
             if !labels.iter().any(|(name, _)| POD_LABELS.contains(name)) {
-                let Some((_, instance)) = labels.iter().find(|(name, _)| *name == "instance") else {
+                let value = |label| labels.iter().find(|(name, _)| *name == label).map(|(_, value)| *value);
+                if value("instance").is_none() {
                     return Supplier::Unknown;
-                };
-                instances.insert(instance);
+                }
+                instances.insert(INSTANCE_LABELS.map(value));
             }
         }
-        // Each pod would be an instance of its own.
-        let are_too_few = instances.len() * 2 <= self.started.get() as usize && instances.len() < MAX_SERIES;
+        // If the target's pods supplied these series, each would be an instance. At `MAX_SERIES`, the probe may have left
+        // out further instances.
+        let are_too_few = instances.len() * 2 <= self.peak_ready.get() as usize && instances.len() < MAX_SERIES;
         if pattern.is_some() && are_too_few {
             Supplier::Other
         } else {

@@ -74,7 +74,7 @@ pub(super) async fn unready_replicas<S: Store>(
     let pods = KnownPods {
         names: context.pod_names.as_ref(),
         addresses: &[],
-        started: context.readiness_loss.started().unwrap_or_default(),
+        peak_ready: context.readiness_loss.started().unwrap_or_default(),
     };
     let mut longest_first: Vec<_> = selectors.iter().map(|it| (recovery(it), it)).collect();
     longest_first.sort_by_key(|(period, _)| Reverse(*period));

@@ -1,5 +1,7 @@
 //! Checks whether a query would still show work while the target has no pods, so that it can wake the target (R25).
 
+mod ended;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -19,13 +21,7 @@ use crate::pod_names::PodNames;
 use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
-
-/// The time after a scale to zero within which a series counts as having ended with the last pod. It covers the pod's
-/// termination, and the five minutes for which Prometheus finds a pushed series.
-pub const ENDS_WITHIN: SignedDuration = SignedDuration::from_mins(7);
-
-/// A series without a sample for this long before a scale to zero had ended already.
-const LAST_SCRAPE: SignedDuration = SignedDuration::from_secs(90);
+pub use ended::ENDS_WITHIN;
 
 /// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
 /// counts.
@@ -101,41 +97,6 @@ impl Prometheus {
             _ => Ok(None),
         }
     }
-
-    /// Reports a query whose series, although another workload supplied them, ended when the target lost its last pod.
-    /// That was `asleep_for` ago. `names` matches its earlier pods.
-    pub async fn ended_with_last_pod(
-        &self,
-        query: &PlannedQuery,
-        asleep_for: SignedDuration,
-        names: Option<&PodNames>,
-        deadline: Instant,
-    ) -> Result<Option<Cause>, Failure> {
-        let Ok(plan) = query.plan() else { return Ok(None) };
-        let check = Check {
-            prometheus: self,
-            pods: KnownPods {
-                names,
-                ..KnownPods::default()
-            },
-            deadline,
-        };
-        let picked = Probe::group(query).as_ref().map(matchers).unwrap_or_default();
-        let (mut gone, mut first) = (Vec::new(), None);
-        for whole in &plan.leaves {
-            let leaf = whole.alone().within(&picked);
-            if !check.has_ended(&leaf, asleep_for).await? {
-                continue;
-            }
-            gone.push(&whole.selector);
-            // The series of the target's own pods are expected to end.
-            if first.is_none() && check.origin(leaf.delayed(asleep_for)).await? == Origin::Independent {
-                first = Some(leaf.name());
-            }
-        }
-        let selector = first.filter(|_| !query.depends_on_series_without(&gone));
-        Ok(selector.map(|selector| Cause::EndedWithLastPod { selector }))
-    }
 }
 
 impl Origin {
@@ -152,17 +113,6 @@ impl Origin {
 }
 
 impl Check<'_> {
-    /// Returns whether a selector had series `ago`, had none soon after, and has none now.
-    async fn has_ended(&self, leaf: &Leaf, ago: SignedDuration) -> Result<bool, Failure> {
-        let recent = leaf.function_over_range("count_over_time", LAST_SCRAPE, ago);
-        let soon_after = (ago - ENDS_WITHIN).max(SignedDuration::ZERO);
-        let [then, after, now] = [ago, soon_after, SignedDuration::ZERO].map(|ago| leaf.instant(ago));
-        let ended = format!("count({recent}) and count({then}) unless count({after}) unless count({now})");
-        let text = row("ended", &ended).into();
-        let response = self.prometheus.fetch(RequestKind::Probe, &text, self.deadline).await?;
-        Ok(Rows::new(&response)?.count("ended")? > 0)
-    }
-
     /// Returns the origin of a selector's series. It checks the current series first, because the history costs more to
     /// read.
     async fn origin(&self, leaf: Leaf) -> Result<Origin, Failure> {

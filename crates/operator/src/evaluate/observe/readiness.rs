@@ -4,15 +4,15 @@ use autoscaler_core::Replicas;
 use autoscaler_core::history::{ReadinessLoss, ReadyReplicas};
 use jiff::Timestamp;
 
-use crate::autoscaler::memory::Memory;
+use crate::autoscaler::memory::{Memory, ReadySource};
 use crate::autoscaler::spec::CompiledSpec;
 use crate::workload::pods::{PodsError, TargetPod};
 use crate::workload::scale_target::TargetView;
 
 /// Returns whether the lock needs the target's pods, because the target has never reported its Ready replicas.
-pub(super) fn must_count_pods(memory: &mut Memory, spec: &CompiledSpec, target: &TargetView) -> bool {
-    memory.reports_ready |= target.ready.is_some();
-    !memory.reports_ready && spec.queries().any(|it| it.checks.has_lock)
+pub(super) fn must_count_pods(memory: &Memory, spec: &CompiledSpec, target: &TargetView) -> bool {
+    let is_reported = target.ready.is_some() || memory.ready_source == ReadySource::Status;
+    !is_reported && spec.queries().any(|it| it.checks.has_lock)
 }
 
 /// Records the Ready replicas. If the target does not report them, sets `target.ready` from its `pods`.
@@ -23,15 +23,19 @@ pub(super) fn note(
     pods: &Result<Option<Vec<TargetPod>>, PodsError>,
     now: Timestamp,
 ) {
-    if !memory.reports_ready {
-        match pods {
-            // Without any pod, the replicas may be something else, such as machines.
-            Ok(Some(pods)) if !pods.is_empty() => target.ready = Some(count_ready(pods)),
-            // The pods may well be Ready, so their number must not count as 0.
-            Err(PodsError::NotListed(_) | PodsError::Stale(_) | PodsError::Call(_)) => return,
-            Err(PodsError::Forbidden(_)) => memory.readiness_loss = ReadinessLoss::default(),
-            Ok(_) | Err(_) => {}
+    match (memory.ready_source, pods) {
+        _ if target.ready.is_some() => memory.ready_source = ReadySource::Status,
+        (ReadySource::Status, _) => {}
+        // Without any pod, the replicas may be something else, such as machines.
+        (_, Ok(Some(pods))) if !pods.is_empty() => {
+            memory.ready_source = ReadySource::Pods;
+            target.ready = Some(count_ready(pods));
         }
+        // The pods may well be Ready, so their number must not count as 0.
+        (_, Err(PodsError::NotListed(_) | PodsError::Stale(_) | PodsError::Call(_))) => return,
+        // This lasts, so the last count must not keep the lock.
+        (ReadySource::Pods, Err(PodsError::Forbidden(_))) => memory.readiness_loss = ReadinessLoss::default(),
+        _ => {}
     }
     let mut observed = ReadyReplicas::default();
     observed.ready = target.ready;

@@ -7,6 +7,7 @@ use jiff::SignedDuration;
 use super::{NOW, Probe, Rows, row};
 use crate::checks::HISTORY;
 use crate::checks::facts::ScrapeTarget;
+use crate::plan::Leaf;
 use crate::quoting::label;
 
 impl Probe<'_> {
@@ -28,20 +29,19 @@ impl Probe<'_> {
             }
             pods.insert(pod.to_owned());
         }
-        Some(pods).filter(|pods| !pods.is_empty())
+        if pods.is_empty() { None } else { Some(pods) }
     }
 
-    /// Returns the probe that counts the pods that have always had a second scrape target beside those with these
-    /// matchers. Each may then have a part of the pod's load, as two gateways do.
+    /// Returns the probe that counts the pods that had samples from a scrape target with these matchers and from another
+    /// one at the same time. Each may then have a part of the pod's load, as two gateways do.
     pub(crate) fn shared_pods_text(&self, matchers: &[String]) -> Option<String> {
         let own = self.own_pods?;
         let (pod, leaf) = (label(&own.labels.pod), self.leaf.alone().within(&own.matchers()));
-        let (all, lost) = (leaf.instant(NOW), leaf.within(matchers).instant(NOW));
-        let targets = format!("count by ({pod}) (count by ({pod}, job, instance) ({all})) and on ({pod}) {lost}");
-        let seconds = HISTORY.as_secs();
-        Some(row(
-            "shared",
-            &format!("count(min_over_time(({targets})[{seconds}s:1m]) > 1)"),
-        ))
+        let sampled = |leaf: &Leaf| leaf.function_over_range("count_over_time", SignedDuration::from_mins(1), NOW);
+        let (all, lost) = (sampled(&leaf), sampled(&leaf.within(matchers)));
+        let shared = format!("count by ({pod}) (count by ({pod}, job, instance) ({all})) > 1 and on ({pod}) {lost}");
+        // A StatefulSet's pod that moves to another node has both for a minute.
+        let minutes = format!("count_over_time(({shared})[{}s:1m])", HISTORY.as_secs());
+        Some(row("shared", &format!("count({minutes} > 3)")))
     }
 }

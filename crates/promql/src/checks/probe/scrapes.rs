@@ -50,8 +50,9 @@ impl Probe<'_> {
 
     /// Reads the results of these probes.
     ///
-    /// A label may also select a part of the target's pods, such as its leader. So a label excludes pods only while
-    /// there are more than `replicas`, and the one that excludes the fewest comes first.
+    /// A label may also select a part of the target's pods, such as its leader. So it excludes pods only if those that
+    /// remain, or the excluded ones that are up, are as many as the `replicas`. The label that excludes the fewest comes
+    /// first.
     pub(crate) fn scrapes(&self, rows: &Rows<'_>, replicas: usize) -> Scrapes {
         let mut up = self.serving(rows);
         let selected: BTreeSet<_> = rows.named("selected").flat_map(|it| self.selector_labels(it)).collect();
@@ -59,8 +60,10 @@ impl Probe<'_> {
         let mut names: Vec<&str> = selected.iter().map(|(name, _)| *name).collect();
         names.sort_by_key(|name| Reverse(up.iter().filter(|row| agrees(row, name)).count()));
         for name in names {
-            if self.count_pods(&up) > replicas {
-                up.retain(|row| agrees(row, name));
+            let (remaining, mut excluded): (Vec<&Row<'_>>, Vec<_>) = up.iter().partition(|row| agrees(row, name));
+            excluded.retain(|row| row.number > 0.0);
+            if self.count_pods(&remaining).max(self.count_pods(&excluded)) >= replicas {
+                up = remaining;
             }
         }
         let pod = |row: &Row<'_>| PodSeries {
