@@ -208,7 +208,8 @@ async fn r2_unready_pods_keep_the_replicas_unless_another_workload_supplies_the_
 ) {
     let mut store = Store::default();
     for number in 0..count {
-        let labels = labels.replace('#', &number.to_string());
+        let labels = format!(r#"job="any",{}"#, labels.replace('#', &number.to_string()));
+        store.add(&format!("up{{{labels}}}"), ALL_ALONG, 1.0);
         store.add(&format!("load{{{labels}}}"), ALL_ALONG, 300.0 / f64::from(count));
     }
     let (env, operator) = store.start("sum(load)", json!({"minReplicas": 10})).await;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
-use autoscaler_core::{Failure, Reading};
+use autoscaler_core::{Failure, Reading, Replicas};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use autoscaler_promql::checks::{self, HISTORY, KnownPods, Store, Supplier};
 use autoscaler_promql::plan::Correction;
@@ -260,7 +260,10 @@ impl<'a> Store for Probes<'a> {
         Ok(count(&current - &earlier.map(|it| supplier(&it.labels)).collect()))
     }
 
-    async fn supplier(&self, scope: &Self::Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure> {
+    async fn supplier(&self, scope: &Self::Scope, mut pods: KnownPods<'_>) -> Result<Supplier, Failure> {
+        if self.up().is_empty() {
+            pods.peak_ready = Replicas::ZERO;
+        }
         let had = scope.iter().filter(|it| it.has_sample(self.at, HISTORY));
         let labels = |it: &&'a Series| it.labels.iter().map(|(name, value)| (&**name, &**value)).collect();
         Ok(pods.supplier(&had.map(labels).collect::<Vec<_>>()))

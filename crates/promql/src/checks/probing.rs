@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use autoscaler_core::{Evidence, Failure, FailureClass, Reading};
+use autoscaler_core::{Evidence, Failure, FailureClass, Reading, Replicas};
 use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
@@ -350,7 +350,11 @@ impl Store for Probes<'_> {
         Rows::new(&response)?.count("new")
     }
 
-    async fn supplier(&self, scope: &Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure> {
+    async fn supplier(&self, scope: &Scope, mut pods: KnownPods<'_>) -> Result<Supplier, Failure> {
+        // Only a scrape target is one process. Pods that push their series may all give the same `instance`.
+        if !scope.jobs.names.is_subset(&scope.jobs.scraped) {
+            pods.peak_ready = Replicas::ZERO;
+        }
         let scope = scope.unshared();
         let mut responses = Vec::new();
         let mut supplier = Supplier::Unknown;

@@ -37,7 +37,7 @@ pub struct KnownPods<'a> {
     pub names: Option<&'a PodNames>,
     /// The names and addresses of the current pods.
     pub addresses: &'a [String],
-    /// The most pods that have been Ready at the same time.
+    /// The most pods that have been Ready at the same time. If it is 0, the number of instances tells nothing.
     pub peak_ready: Replicas,
 }
 
