@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use crate::{Machine, step};
 
 /// All faulty variants with their names.
-pub const ALL: [(&str, Machine); 18] = [
+pub const ALL: [(&str, Machine); 19] = [
     ("lowers_without_proof", lowers_without_proof),
     ("assumes_the_leaver_has_stopped", assumes_the_leaver_has_stopped),
     ("ignores_the_pod_uid", ignores_the_pod_uid),
@@ -22,6 +22,7 @@ pub const ALL: [(&str, Machine); 18] = [
     ),
     ("ignores_requests_in_flight", ignores_requests_in_flight),
     ("aborts_after_the_commit", aborts_after_the_commit),
+    ("commits_against_the_load", commits_against_the_load),
     ("repeats_the_commit", repeats_the_commit),
     ("aborts_without_undo", aborts_without_undo),
     ("removes_two", removes_two),
@@ -132,6 +133,14 @@ pub fn repeats_the_commit(operation: &Operation, event: &Event, profile: &Profil
         planned.is_repeatable = true;
     }
     step(&eager, event, profile, now)
+}
+
+pub fn commits_against_the_load(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
+        if matches!(operation.work, Work::Leave(Leave::Draining { .. })) {
+            world.wish.asked = Some(operation.to);
+        }
+    })
 }
 
 pub fn aborts_without_undo(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {

@@ -27,7 +27,7 @@ use ages::{bounded, older};
 
 pub use ages::now;
 pub use environment::{Environment, Progress, profile};
-pub use liveness::{Interleavings, reaches_steady_state, undisturbed_rounds};
+pub use liveness::{Interleavings, ends_despite_flicker, reaches_steady_state, undisturbed_rounds};
 pub use operator::step;
 
 /// The number of ordinals in the model.
@@ -89,6 +89,9 @@ pub struct Cluster {
     pub idle: Option<Idle>,
     /// The first safety violation.
     pub wrong: Option<Wrong>,
+    /// Whether a leave took its irreversible step although the latest decision needed the member (M5). The released
+    /// enum [`Wrong`] cannot gain this violation.
+    pub has_overruled_load: bool,
 }
 
 /// The way in which a drained member leaves its cluster.
@@ -323,6 +326,7 @@ impl Cluster {
             waits: None,
             idle: None,
             wrong: None,
+            has_overruled_load: false,
         }
     }
 

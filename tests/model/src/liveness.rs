@@ -83,6 +83,12 @@ impl Model for Interleavings {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("no safety violation", |_, state: &Cluster| state.wrong.is_none()),
+            Property::always("no commit against the load", |_, state: &Cluster| {
+                !state.has_overruled_load
+            }),
+            Property::always("a flickering load ends a leave", |model: &Self, state: &Cluster| {
+                state.has_overruled_load || ends_despite_flicker(state, model.machine, (1, 1))
+            }),
             Property::always("reaches the steady state", |model: &Self, state: &Cluster| {
                 state.wrong.is_some() || model.reaches_steady_state(state) // the other property reports violations
             }),
@@ -94,6 +100,36 @@ impl Model for Interleavings {
 pub fn reaches_steady_state(state: &Cluster, machine: Machine) -> bool {
     let last = undisturbed_rounds(state, machine).last();
     last.is_some_and(|last| is_good(last, machine))
+}
+
+/// Returns whether an abortable leave commits or is aborted, while the load needs its member in `high` of every
+/// `high + low` rounds.
+pub fn ends_despite_flicker(state: &Cluster, machine: Machine, (high, low): (usize, usize)) -> bool {
+    let is_open = |cluster: &Cluster| {
+        let stored = cluster.stored.as_ref();
+        stored.is_some_and(|it| matches!(it.work, Work::Leave(_)) && it.can_abort())
+    };
+    let Some(leave) = state.stored.clone().filter(|_| is_open(state)) else {
+        return true;
+    };
+    let mut cluster = state.clone();
+    for round in 0..ROUNDS {
+        let desired = if round % (high + low) < high {
+            leave.from
+        } else {
+            leave.to
+        };
+        let desired = u8::try_from(desired.get()).unwrap_or(u8::MAX);
+        cluster.desired = desired.max(cluster.env.floor).min(cluster.most);
+        for action in [Action::Look, Action::Tick] {
+            settle(&mut cluster, machine, |_, _| true);
+            cluster.act(action, machine);
+        }
+        if !is_open(&cluster) {
+            return !cluster.has_overruled_load;
+        }
+    }
+    false
 }
 
 fn is_good(last: Cluster, machine: Machine) -> bool {

@@ -56,7 +56,10 @@ impl Cluster {
             }
             return None;
         };
+        let is_needed = world.wish.asked > Some(stored.to) && matches!(stored.work, Work::Leave(_));
         let step = machine(&stored, &Event::Looked(Box::new(world)), &profile, now());
+        let commits = stored.can_abort() && !step.operation.can_abort() && matches!(step.then, Then::Act(_));
+        self.has_overruled_load |= is_needed && commits && !matches!(step.then, Then::Act(Effect::Undo(_)));
         self.stored = Some(bounded(step.operation));
         match step.then {
             Then::Act(effect) => self.send(&stored, effect),

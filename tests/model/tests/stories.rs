@@ -2,7 +2,8 @@
 //! exhaustive check.
 
 use model::{
-    Action, Budget, Cluster, Machine, Storage, System, faults, reaches_steady_state, step, undisturbed_rounds,
+    Action, Budget, Cluster, Machine, Storage, System, ends_despite_flicker, faults, reaches_steady_state, step,
+    undisturbed_rounds,
 };
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -81,7 +82,7 @@ fn chosen(cluster: &Cluster, pick: usize) -> Option<Action> {
 }
 
 fn goes_wrong(end: &Cluster, machine: Machine) -> bool {
-    end.wrong.is_some() || !reaches_steady_state(end, machine)
+    end.wrong.is_some() || end.has_overruled_load || !reaches_steady_state(end, machine)
 }
 
 /// Returns `long` for `make model-check`, which takes minutes, and `short` otherwise.
@@ -101,6 +102,9 @@ proptest! {
     #[test]
     fn every_random_sequence_of_actions_is_safe_and_ends_in_a_steady_state(trace in traces()) {
         let (end, steps) = trace.replay(step);
+        for flicker in [(1, 1), (1, 3), (2, 1)] {
+            prop_assert!(ends_despite_flicker(&end, step, flicker), "{flicker:?}: {end}");
+        }
         if goes_wrong(&end, step) {
             for (state, action) in steps {
                 println!("{state}\n  {action:?}");

@@ -102,6 +102,9 @@ impl Leaving<'_> {
         if let Some(step) = self.stopped() {
             return step;
         }
+        if planned.commits && self.is_member_needed() {
+            return self.await_next_decision(Wait::Step(planned.name.clone()));
+        }
         match operation.attempt {
             None => self.send(step, planned),
             Some(attempt) if attempt.reply == Some(Reply::Refused) => self.abort(AbortCause::Refused),
@@ -156,6 +159,8 @@ impl Leaving<'_> {
             Ok(()) if self.world.target.replicas > operation.from => {
                 check_again(operation.at(Work::Leave(Leave::Verifying), now))
             }
+            // Without a step that commits, the removal of the pod is the irreversible step.
+            Ok(()) if !committed && self.is_member_needed() => self.await_next_decision(Wait::Proof),
             Ok(()) if has_passed(operation.looks.drained, profile.times.confirm, now) => self.lower(),
             Ok(()) => wait(operation, Wait::Proof),
             Err(_) if committed && self.is_back() => self.came_back(),
@@ -340,6 +345,15 @@ impl Leaving<'_> {
         } else {
             wait(self.operation, hold)
         })
+    }
+
+    /// Postpones the irreversible step until the next decision aborts or confirms the leave (M5). If none does within the
+    /// stall time, the last decision counts, because the member is out of service meanwhile.
+    fn await_next_decision(self, hold: Wait) -> Step {
+        if has_passed(Some(self.operation.since), self.profile.times.stall, self.now) || self.is_overdue() {
+            return self.abort(AbortCause::Load);
+        }
+        wait(self.operation, hold)
     }
 
     /// Handles a member that is still in the cluster after the commit.

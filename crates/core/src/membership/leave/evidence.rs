@@ -71,6 +71,14 @@ impl Leaving<'_> {
         }
     }
 
+    /// Returns whether the latest decision with a recommendation needs the leaving member.
+    pub(super) fn is_member_needed(self) -> bool {
+        match recommended(self.world, self.profile) {
+            Some(replicas) => replicas > self.operation.to,
+            None => self.operation.looks.turned > 0,
+        }
+    }
+
     /// Returns the reason not to drain a member again after it turned out to be still in the cluster, if any.
     pub(super) fn reason_not_to_restart(self) -> Option<AbortCause> {
         let Self {

@@ -141,7 +141,7 @@ async fn m9_pausing_prevents_the_commit_without_waiting_for_an_evaluation(#[valu
 /// scale the cluster back to 3 after the operation.
 #[rstest]
 #[case::scale_up(4, Work::Join(Join::Patched))]
-#[case::scale_down(2, WOULD_COMMIT)]
+#[case::scale_down(2, Work::Leave(Leave::Drained { committed: true }))]
 #[tokio::test(start_paused = true)]
 async fn m20_decision_to_keep_an_earlier_replica_count_begins_no_operation(#[case] wanted: u32, #[case] work: Work) {
     let mut cluster = TestCluster::new(3);
