@@ -36,7 +36,7 @@ pub(crate) enum RebalanceState {
     Unsupported,
     /// No rebalance is due, or an operation is in progress.
     Waiting,
-    /// Members have joined a cluster that had this replica count, the last one at this time.
+    /// The members beyond this replica count have joined, or returned from an aborted leave, the last one at this time.
     Joined(Replicas, Timestamp),
     /// A rebalance is due, and the cluster has been steady since this time at the earliest.
     Pending(Timestamp),
@@ -79,7 +79,7 @@ impl RebalanceState {
             ),
             Self::Waiting | Self::Joined(..) => (
                 feature::WAITING_FOR_SCALE_UP,
-                "the operator moves clients after a scale-up, if the load still needs a new member",
+                "the operator moves clients after a scale-up or an aborted leave, if the load needs the emptier member",
             ),
             Self::Pending(_) => (
                 feature::REBALANCE_PENDING,

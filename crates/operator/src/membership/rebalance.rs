@@ -24,6 +24,8 @@ use crate::context::Context;
 const MAX_WAIT: Duration = Duration::from_mins(1);
 /// How long the cluster must be steady before a rebalance that does not follow a scale-up.
 const STEADY_TIME: SignedDuration = SignedDuration::from_mins(3);
+/// The time between two checks while a rebalance waits for a member that the load needs.
+const READY_POLL: Duration = Duration::from_secs(5);
 /// The shortest time between two rebalances that restarts have caused.
 const RESTART_INTERVAL: SignedDuration = SignedDuration::from_hours(1);
 
@@ -176,7 +178,7 @@ pub(super) fn record_end(parts: &mut MembershipParts<'_>, operation: &Operation,
     match operation.work {
         Work::Join(_) if ended == Ended::Done => *parts.rebalance = RebalanceState::Joined(before_joins, parts.began),
         Work::Leave(_) if ended != Ended::Done && operation.reached > 0 => {
-            *parts.rebalance = RebalanceState::Waiting;
+            *parts.rebalance = RebalanceState::Joined(before_joins.min(operation.to), parts.began);
             mark_due(parts);
         }
         Work::Join(_) | Work::Leave(_) | Work::Forget => {}
@@ -199,10 +201,17 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
         }
         return;
     }
+    let now = context.clock.boot();
+    // The member of an aborted leave turns Ready only after the abort, which the next evaluation may notice too late.
+    if let RebalanceState::Joined(from, at) = *parts.rebalance
+        && parts.began.duration_since(at) < STEADY_TIME
+        && parts.membership.intent().is_some_and(|it| it.needs_more_than(from))
+    {
+        parts.membership.schedule_check(now.plus(READY_POLL));
+    }
     let RebalanceState::Running(run) = parts.rebalance else {
         return;
     };
-    let now = context.clock.boot();
     if parts.membership.intent().is_some_and(Intent::is_stopped) {
         end(
             parts,
