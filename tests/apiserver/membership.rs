@@ -26,6 +26,7 @@ mod pulse;
 mod rabbitmq;
 mod rbac;
 mod rebalance;
+mod resting;
 mod status;
 mod traps;
 mod unready_leaver;

@@ -1,5 +1,6 @@
 //! The step `move` of a leave, on simulated brokers (M24).
 
+use autoscaler_testkit::fault_proxy::Fault;
 use rstest::rstest;
 use serde_json::json;
 
@@ -54,4 +55,25 @@ async fn m24_broker_accepts_clients_again_after_an_abort(
     case.cluster.wait_result("was aborted and fully undone").await;
     case.broker(2).unwrap().connect("newcomer").await.unwrap();
     assert_eq!(case.times(HARD), 0);
+}
+
+/// After the commit, neither a rise nor a missing metric stops the leave, so the summary must not suggest that.
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m5_summary_of_a_leave_announces_no_scale_up_and_no_block() {
+    let case = CrashCase::new("summary", 3, 15).await;
+    let _operator = case.start_committed_leave(2).await;
+    let env = &case.cluster.env;
+    env.set_load(900.0).await;
+    case.cluster.wait_summary(&["recommends 9"]).await;
+    let rising = env.status("broker").await.summary.unwrap();
+    env.proxy.inject(Fault::status(503));
+    env.wait_status("broker", "a failed query", |status| {
+        (status.current_metrics[0].reading == "Failed").then_some(())
+    })
+    .await;
+    for summary in [rising, env.status("broker").await.summary.unwrap()] {
+        let is_wrong = summary.contains("scaling up") || summary.contains("blocks scaling down");
+        assert!(summary.starts_with("a member is leaving") && !is_wrong, "{summary}");
+    }
 }

@@ -7,8 +7,9 @@
 use std::time::Duration;
 
 use autoscaler_api::conditions::{ConditionType, Status, reason};
-use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_api::{MetricAutoscalerStatus, MetricStatus, OperationStatus};
 use autoscaler_core::Quantity;
+use autoscaler_core::membership::Operation;
 use autoscaler_core::reading::ReadingClass;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -27,6 +28,7 @@ pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAut
         || (is_old
             && (any_value_moved(&stored.current_metrics, &next.current_metrics)
                 || stored.replica_cap != next.replica_cap
+                || has_operation_moved(stored, next)
                 || any_problem_reworded(stored, next)))
 }
 
@@ -79,7 +81,7 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         not_ready_since: not_ready_since.clone(),
         observed_at: None,
         observed_generation: *observed_generation,
-        operation: operation.clone(),
+        operation: operation.as_ref().map(significant_operation_fields),
         readiness: readiness.clone(),
         // A cap's value triggers a write only if the stored status is old.
         replica_cap: replica_cap.and(Some(0)),
@@ -90,6 +92,29 @@ fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus
         target_uid: target_uid.clone(),
         targets: None,
     }
+}
+
+/// Returns the operation without its progress, and without the numbers in its message.
+fn significant_operation_fields(operation: &OperationStatus) -> OperationStatus {
+    let mut significant = operation.clone();
+    if let Some(doing) = &mut significant.doing {
+        let words: Vec<&str> = doing.split_whitespace().filter(|word| amount(word).is_none()).collect();
+        *doing = words.join(" ");
+    }
+    if let Ok(mut record) = Operation::decode(&operation.record) {
+        record.progress = None;
+        significant.record = record.encode();
+    }
+    significant
+}
+
+/// Returns whether an operation's progress or a number in its message has changed.
+fn has_operation_moved(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus) -> bool {
+    let (Some(stored), Some(next)) = (&stored.operation, &next.operation) else {
+        return false;
+    };
+    let doing = |operation: &OperationStatus| operation.doing.clone().unwrap_or_default();
+    stored.record != next.record || is_reworded(&doing(stored), &doing(next))
 }
 
 /// Returns the condition without its time and message. `any_problem_reworded` compares the messages.

@@ -3,7 +3,7 @@
 use autoscaler_api::conditions::{ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_SUMMARY, NOT_SCALING};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
-use autoscaler_core::membership::Operation;
+use autoscaler_core::membership::{Operation, Work};
 use autoscaler_core::{Reading, explain};
 
 use super::conditions::LIMITED_BY_METRIC;
@@ -41,21 +41,36 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
         reason::AWAITING_SAMPLES.clone_into(&mut limited.reason);
         "samples are missing while a member leaves, which does not delay the leave".clone_into(&mut limited.message);
         status.summary = Some(clip(with_notes(LEAVING, decided), MAX_SUMMARY));
-    } else if leaves_despite_hold(membership, decided) {
-        let reason = explain::reason(decision);
+    } else if leave_contradicts_decision(membership, decided) {
+        let mut blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
+        let reason = match blocking.next() {
+            Some(step) => Some(format!(
+                "metric {}: {}",
+                step.metric,
+                explain::reading_in(decision, step)
+            )),
+            None => explain::reason(decision),
+        };
         let text = reason.map_or(LEAVING.to_owned(), |reason| format!("{LEAVING}: {reason}"));
         status.summary = Some(clip(with_notes(&text, decided), MAX_SUMMARY));
     }
 }
 
-/// Returns whether the decision holds a replica count that a leave is about to lower. A leave that has begun ignores
-/// windows, and after its commit also the metrics (M5).
-fn leaves_despite_hold(membership: &MembershipState, Decided { decision, seen, .. }: &Decided) -> bool {
-    let remaining = membership.replicas_after_leave();
-    remaining.is_some_and(|remaining| remaining < decision.current)
-        && !membership.is_aborting()
-        && decision.change().is_none()
-        && seen.mode == Mode::Active
+/// Returns whether a leave goes on although the decision holds or raises the replica count. A leave that has begun
+/// ignores windows and missing data, and after its commit also the metrics (M5).
+fn leave_contradicts_decision(membership: &MembershipState, Decided { decision, seen, .. }: &Decided) -> bool {
+    let is_leave = membership
+        .operation()
+        .is_some_and(|it| matches!(it.work, Work::Leave(_)));
+    if !is_leave || membership.is_aborting() || seen.mode != Mode::Active {
+        return false;
+    }
+    let is_about_to_lower = membership
+        .replicas_after_leave()
+        .is_some_and(|it| it < decision.current);
+    decision.desired > decision.current
+        || decision.metrics().any(|step| step.blocks_since().is_some())
+        || is_about_to_lower && decision.change().is_none()
 }
 
 /// Returns why no operation can begin or continue, if a permission, the profile or a credential is missing or wrong.
