@@ -156,3 +156,21 @@ async fn m24_series_that_ends_with_the_unready_leaver_raises_no_warning() {
     case.recommend(2).await;
     cluster.wait_result("fully undone").await;
 }
+
+#[tokio::test]
+#[ignore = "slow: make test-membership"]
+async fn m24_pre_stop_hook_that_leaves_the_cluster_raises_a_warning_before_any_leave() {
+    let hook = json!({"exec": {"command": ["/bin/bash", "-c", "vmq-admin cluster leave node=VerneMQ@$HOSTNAME -k"]}});
+    let cluster = MemberCluster::new("hook", 2).await;
+    // With OnDelete, no pod restarts, and the simulated kubelet runs no hook.
+    let container = json!({"name": "vernemq", "lifecycle": {"preStop": hook}});
+    let template = json!({"spec": {"containers": [container]}});
+    let patch = json!({"spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}, "template": template}});
+    let command = "patch statefulset broker --patch-file=/dev/stdin";
+    cluster.env.typed(command, &patch.to_string()).await.unwrap();
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(200.0).await;
+    let message = cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
+    assert_mentions(&message, &["preStop", "cluster leave", "remove"]);
+    cluster.wait_describe(reason::UNSAFE_LIVENESS_PROBE).await;
+}

@@ -35,7 +35,7 @@ pub const OPERATION_DONE: &str = "OperationDone";
 pub const OPERATION_ABORTED: &str = "OperationAborted";
 /// The event reason for an operation that did not finish in time after its autoscaler was deleted.
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
-/// The event reason for a liveness probe that fails while a member leaves.
+/// The event reason for a liveness probe that fails while a member leaves, or a preStop hook that makes it leave.
 pub const UNSAFE_LIVENESS_PROBE: &str = "UnsafeLivenessProbe";
 /// The event reason for a scale-down that is based on a query that has returned no series for six hours.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
@@ -92,7 +92,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         UNSAFE_LIVENESS_PROBE,
-        "The members' liveness probe fails during a leave, so the operator may have no time to move their clients. Change the probe as the message says.",
+        "The members' liveness probe fails during a leave, so the operator may have no time to move their clients. Or their preStop hook leaves the cluster at each restart. Change the pod template as the message says.",
     ),
     (
         "the reason of MembershipHealthy",

@@ -8,7 +8,9 @@ use autoscaler_api::conditions::Status;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 
 use super::member_check::CheckError;
-use super::{conditions, deletion, execute, finalizer, member_check, move_clients, permissions, rebalance, takeover};
+use super::{
+    conditions, deletion, execute, finalizer, liveness, member_check, move_clients, permissions, rebalance, takeover,
+};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
 use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
@@ -120,8 +122,9 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         permissions::verify(context, parts, &check, &mut report).await;
         rebalance::advance(context, parts, &check, &intent).await;
     }
-    if let Some(probe) = check.unsafe_probe() {
-        probe.report(&mut report, parts.membership.report());
+    let probe = check.unsafe_probe().map(|probe| probe.warning);
+    for warning in probe.into_iter().chain(check.leaving_hook()) {
+        liveness::report(warning, &mut report, parts.membership.report());
     }
     let summary = LastCheck {
         at: check.at,

@@ -1,4 +1,4 @@
-//! Recognizes a liveness probe that fails during a leave, so that the kubelet would restart the member (M24).
+//! Recognizes a liveness probe that would restart a leaving member, and a preStop hook that makes it leave (M24).
 
 use autoscaler_api::conditions::reason;
 use autoscaler_api::profile::FailingProbes;
@@ -54,15 +54,46 @@ impl UnsafeProbe {
             ),
         })
     }
+}
 
-    /// Adds the warning to `MembershipHealthy`, and sends it as an event unless the `last` report had it.
-    pub(super) fn report(&self, report: &mut MembershipReport, last: Option<&MembershipReport>) {
-        report.healthy.2 = format!("{}; {}", report.healthy.2, self.warning);
-        if !last.is_some_and(|last| last.healthy.2.contains(&self.warning)) {
-            let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, self.warning.clone());
-            report.events.insert(0, event);
+/// Adds a warning to `MembershipHealthy`, and sends it as an event unless the `last` report had it.
+pub(super) fn report(warning: String, report: &mut MembershipReport, last: Option<&MembershipReport>) {
+    report.healthy.2 = format!("{}; {warning}", report.healthy.2);
+    if !last.is_some_and(|last| last.healthy.2.contains(&warning)) {
+        let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, warning);
+        report.events.insert(0, event);
+    }
+}
+
+/// Returns the warning about a preStop hook that removes the member from its cluster.
+///
+/// A command line names that action like the profile's commit: `vmq-admin cluster leave` is `/api/v1/cluster/leave`.
+pub(super) fn leaving_hook(pod: &PodSpec, profile: &Compiled) -> Option<String> {
+    let commit = profile
+        .spec()
+        .drain
+        .iter()
+        .flatten()
+        .find(|step| step.commits == Some(true))?;
+    let mut segments = commit.act.http.path.rsplit('/').filter(|it| !it.is_empty());
+    let (verb, object) = (segments.next()?, segments.next()?);
+    for container in &pod.containers {
+        let Some(hook) = container.lifecycle.as_ref().and_then(|it| it.pre_stop.as_ref()) else {
+            continue;
+        };
+        let arguments = hook.exec.iter().flat_map(|exec| exec.command.iter().flatten());
+        let texts = arguments.chain(hook.http_get.iter().flat_map(|http| &http.path));
+        let words = texts.flat_map(|text| text.split(|it: char| !it.is_ascii_alphanumeric()));
+        let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+        if words.windows(2).any(|pair| pair == [object, verb]) {
+            return Some(format!(
+                "the preStop hook of container {} runs {object} {verb}, so a member also leaves at each restart or \
+                 eviction, without the operator's checks, and may not rejoin: remove that hook",
+                container.name
+            ));
         }
     }
+    None
 }
 
 /// Returns the container with the profile's name for it, or else the one with its port, or else all containers.
@@ -153,6 +184,23 @@ mod tests {
         assert_eq!(find(&json!([container])).is_some(), is_unsafe);
         assert!(find(&json!([container, {"name": "vernemq", "readinessProbe": probe}])).is_none());
         assert!(find(&json!([container, {"name": "broker", "ports": [{"containerPort": 8888}]}])).is_none());
+    }
+
+    #[rstest]
+    #[case("vernemq", json!({"exec": {"command": ["/bin/bash", "-c", "vmq-admin cluster leave node=$NODE -k"]}}), true)]
+    #[case("vernemq", json!({"exec": {"command": ["/vernemq/bin/vmq-admin", "cluster", "leave"]}}), true)]
+    #[case("vernemq", json!({"httpGet": {"path": "/api/v1/cluster/leave?node=a", "port": 8888}}), true)]
+    #[case("vernemq", json!({"exec": {"command": ["sh", "-c", "vmq-admin cluster show; sleep 5"]}}), false)]
+    #[case("vernemq", json!({"sleep": {"seconds": 5}}), false)]
+    #[case("etcd", json!({"exec": {"command": ["sh", "-c", "etcdctl member  remove $ID"]}}), true)]
+    fn m24_only_a_hook_that_leaves_the_cluster_is_unsafe(
+        #[case] profile: &str,
+        #[case] hook: Value,
+        #[case] is_unsafe: bool,
+    ) {
+        let pod = json!({"containers": [{"name": "broker", "lifecycle": {"preStop": hook}}]});
+        let warning = leaving_hook(&serde_json::from_value(pod).unwrap(), &built_in(profile).unwrap());
+        assert_eq!(warning.is_some(), is_unsafe, "{warning:?}");
     }
 
     #[rstest]

@@ -13,11 +13,12 @@ use autoscaler_core::membership::{
 };
 use autoscaler_member_client::{CheckRequest, Found, Members};
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::PodSpec;
 
 use super::credentials;
 use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
-use super::liveness::UnsafeProbe;
+use super::liveness::{UnsafeProbe, leaving_hook};
 use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::intent::Intent;
@@ -61,17 +62,27 @@ pub(super) struct MemberCheck {
 }
 
 impl MemberCheck {
-    /// Returns the examined member's liveness probe, if it fails during a leave. The pod template counts too, because a
-    /// service mesh rewrites a pod's probes.
+    /// Returns the examined member's liveness probe, if it fails during a leave.
     pub(super) fn unsafe_probe(&self) -> Option<UnsafeProbe> {
+        self.pod_specs()
+            .find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
+    }
+
+    /// Returns the warning about the examined member's preStop hook, if it leaves the cluster.
+    pub(super) fn leaving_hook(&self) -> Option<String> {
+        self.pod_specs()
+            .find_map(|spec| leaving_hook(spec, &self.profile.compiled))
+    }
+
+    /// Returns the spec of the examined member's pod, and the pod template, because a service mesh rewrites a pod's probes.
+    fn pod_specs(&self) -> impl Iterator<Item = &PodSpec> {
         // The first pod stands in for one that has just left, or is about to join.
         let pod = self
             .live
             .pod_object(self.about)
             .or_else(|| self.live.pod_object(self.live.target.first_ordinal));
         let pod = pod.and_then(|pod| pod.spec.as_ref());
-        let mut specs = pod.into_iter().chain(self.live.pod_template.as_deref());
-        specs.find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
+        pod.into_iter().chain(self.live.pod_template.as_deref())
     }
 
     /// Steps the state machine for `operation` with the result of this check.
