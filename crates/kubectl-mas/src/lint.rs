@@ -3,6 +3,7 @@
 mod finding;
 mod fix;
 mod inflated;
+mod membership;
 mod patches;
 mod planning;
 mod probes;
@@ -195,6 +196,7 @@ impl<'a> Linter<'a> {
                 } else if kind == KIND && mistakes.is_empty() {
                     mistakes.extend(spec::ignored_fields(&autoscaler));
                     mistakes.extend(planning::mistakes(&autoscaler));
+                    mistakes.extend(membership::mistakes(&autoscaler));
                     mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
                 }
                 mistakes.extend(queue::mistakes(&autoscaler));

@@ -162,7 +162,7 @@ impl Metric {
     }
 
     /// Returns the names of the series that the metric reads.
-    fn series_names(&self) -> Vec<String> {
+    pub(crate) fn series_names(&self) -> Vec<String> {
         let plans = self.query.iter().filter_map(|query| query.plan().ok());
         let of_query = plans.flat_map(|plan| &plan.leaves).map(|leaf| leaf.selector.name());
         let of_adapter = [

@@ -6,6 +6,7 @@ mod devices;
 mod leaver;
 mod paho;
 mod refill;
+mod returning;
 mod story;
 
 use std::collections::BTreeSet;

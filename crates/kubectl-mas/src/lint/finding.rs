@@ -49,6 +49,7 @@ pub(crate) enum Rule {
     ScrapedTwice,
     CounterResets,
     CannotWake,
+    AbortsLeave,
 }
 
 impl From<MistakeKind> for Rule {
@@ -57,6 +58,7 @@ impl From<MistakeKind> for Rule {
             MistakeKind::CounterWithoutRate => Self::CounterWithoutRate,
             MistakeKind::ValueForQueue => Self::ValueForQueue,
             MistakeKind::UnreachableTarget => Self::UnreachableTarget,
+            MistakeKind::AbortsLeave => Self::AbortsLeave,
         }
     }
 }

@@ -9,7 +9,7 @@ use autoscaler_api::v1beta1::{Metric, OwnerCheck, PrometheusMetric, Queue, Ready
 use autoscaler_api::{Mode, SpecError};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
-use autoscaler_core::{Policy, Seconds, Target, WhenMissing, WhenNan};
+use autoscaler_core::{Policy, Seconds, SelectPolicy, Target, WhenMissing, WhenNan};
 use autoscaler_promql::mistakes::{
     LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, advised_range, ignored_rules,
 };
@@ -180,7 +180,7 @@ impl CompiledSpec {
         let (mut likely, mut flaws) = (Vec::new(), Vec::new());
         let mut rules = BTreeSet::new();
         for metric in metrics.iter() {
-            let Some(found) = mistake(metric, &policy, lint_ignore) else {
+            let Some(found) = mistake(metric, spec, &policy, lint_ignore) else {
                 continue;
             };
             let message = format!("in metric {}, {}: {}", metric.name(), found.message, found.advice());
@@ -281,12 +281,12 @@ impl CompiledSpec {
 }
 
 /// Returns the mistake in a metric that `lint_ignore` does not silence, if it has one (R45).
-fn mistake(metric: &CompiledMetric, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
+fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
     /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
     const LONGEST_QUERY: usize = 500;
     let own = policy.metrics.iter().find(|it| it.name == metric.name());
     let target = own.and_then(|it| it.target).map(Target::kind);
-    let candidates = match metric {
+    let mut candidates = match metric {
         CompiledMetric::Query(metric) => {
             let used = QueryUse {
                 query: &metric.query,
@@ -297,9 +297,22 @@ fn mistake(metric: &CompiledMetric, policy: &Policy, lint_ignore: &str) -> Optio
             let range = advised_range(None, metric.checks.interval);
             vec![used.raw_counter(None, range), used.wrong_target()]
         }
-        CompiledMetric::Api { api, .. } => vec![QueryMistake::value_for_queue(api.adapter_name()?, target?)],
+        CompiledMetric::Api { api, .. } => match (api.adapter_name(), target) {
+            (Some(name), Some(target)) => vec![QueryMistake::value_for_queue(name, target)],
+            _ => Vec::new(),
+        },
         CompiledMetric::Unknown { .. } => return None,
     };
+    if let Some(membership) = &spec.membership
+        && policy.scale_down.select != SelectPolicy::Disabled
+    {
+        let mut names = metric.series_names().into_iter();
+        // First, because its remedy replaces the metric.
+        candidates.insert(
+            0,
+            names.find_map(|name| QueryMistake::aborts_leave(&membership.profile_name, name)),
+        );
+    }
     let is_silenced = |kind: MistakeKind| ignored_rules(lint_ignore).any(|it| it.eq_ignore_ascii_case(kind.rule()));
     // A likely mistake comes before a hint.
     let mut found = candidates
@@ -345,6 +358,22 @@ impl CompiledMetric {
     pub(crate) fn name(&self) -> &str {
         match self {
             Self::Query(QueryMetric { name, .. }) | Self::Api { name, .. } | Self::Unknown { name } => name,
+        }
+    }
+
+    /// Returns the names of the series or of the resource that the metric reads.
+    fn series_names(&self) -> Vec<&str> {
+        match self {
+            Self::Query(metric) => {
+                let leaves = metric.query.plan().into_iter().flat_map(|plan| &plan.leaves);
+                leaves.map(|leaf| leaf.selector.name()).collect()
+            }
+            Self::Api {
+                api: ApiMetric::Resource(resource),
+                ..
+            } => vec![&resource.name],
+            Self::Api { api, .. } => Vec::from_iter(api.adapter_name()),
+            Self::Unknown { .. } => Vec::new(),
         }
     }
 

@@ -10,7 +10,7 @@ use crate::workload::pods::{Container, TargetPod};
 /// A resource metric: CPU or memory.
 #[derive(Debug, Clone)]
 pub(crate) struct Resource {
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The only container to count, or `None` for all containers.
     pub(super) container: Option<String>,
 }
