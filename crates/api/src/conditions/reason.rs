@@ -92,7 +92,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         UNSAFE_LIVENESS_PROBE,
-        "The members' liveness probe fails during a leave, so the operator may have no time to move their clients. Or their preStop hook leaves the cluster at each restart. Change the pod template as the message says.",
+        "The members' liveness probe would restart a leaving member, or their preStop hook removes a member from the cluster at each restart. Change the pod template as the message says.",
     ),
     (
         "the reason of MembershipHealthy",

@@ -350,7 +350,9 @@ impl Leaving<'_> {
     /// Postpones the irreversible step until the next decision aborts or confirms the leave (M5). If none does within the
     /// stall time, the last decision counts, because the member is out of service meanwhile.
     fn await_next_decision(self, hold: Wait) -> Step {
-        if has_passed(Some(self.operation.since), self.profile.times.stall, self.now) || self.is_overdue() {
+        // A drain that has no commit can itself take longer than the stall time.
+        let since = self.operation.looks.drained.unwrap_or(self.operation.since);
+        if has_passed(Some(since), self.profile.times.stall, self.now) || self.is_overdue() {
             return self.abort(AbortCause::Load);
         }
         wait(self.operation, hold)

@@ -9,7 +9,8 @@ use autoscaler_api::{ScaleTargetRef, SpecError};
 
 use super::member_check::CheckError;
 use super::{
-    conditions, deletion, execute, finalizer, liveness, member_check, move_clients, permissions, rebalance, takeover,
+    conditions, deletion, execute, finalizer, member_check, move_clients, permissions, pod_warnings, rebalance,
+    takeover,
 };
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::membership::intent::Intent;
@@ -124,7 +125,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
     }
     let probe = check.unsafe_probe().map(|probe| probe.warning);
     for warning in probe.into_iter().chain(check.leaving_hook()) {
-        liveness::report(warning, &mut report, parts.membership.report());
+        pod_warnings::report(warning, &mut report, parts.membership.report());
     }
     let summary = LastCheck {
         at: check.at,

@@ -18,7 +18,7 @@ use k8s_openapi::api::core::v1::PodSpec;
 use super::credentials;
 use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
-use super::liveness::{UnsafeProbe, leaving_hook};
+use super::pod_warnings::{UnsafeProbe, leaving_hook};
 use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
 use crate::autoscaler::membership::intent::Intent;

@@ -60,7 +60,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
         // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
         Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
         Wait::Step(_) | Wait::Proof if operation.can_abort() && operation.looks.turned > 0 => {
-            "the last decision needs the member, so the leave does not commit until the next one confirms it".to_owned()
+            "the last decision needs the member, so the leave does not commit until the next decision, which aborts or confirms the leave".to_owned()
         }
         Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, remaining) {
             (Work::Leave(_), Some(left @ 1..)) => format!("{general}; progress: {left} items remain on the member"),

@@ -45,6 +45,19 @@ fn replicas_are_lowered_only_after_the_proof_held_for_the_confirm_time() {
 }
 
 #[test]
+fn m5_one_decision_postpones_the_removal_after_a_long_drain_without_a_commit() {
+    let mut needed = left(3, 3);
+    let waiting = run_check(&drained(false), &needed, 500);
+    assert_eq!(waiting.then, Then::Wait(Wait::Proof));
+    let confirmed = run_check(&waiting.operation, &left(3, 2), 510);
+    assert!(matches!(confirmed.then, Then::Act(Effect::Lower { .. })));
+    needed.wish.is_new = false;
+    let cause = AbortCause::Load;
+    let unconfirmed = run_check(&waiting.operation, &needed, 620).operation.work;
+    assert_eq!(unconfirmed, Work::Leave(Leave::Aborting { left: 2, cause }));
+}
+
+#[test]
 fn leave_that_stalls_without_a_proof_is_aborted_only_before_the_commit() {
     let world = world(3, 2);
     assert_eq!(run_check(&drained(false), &world, 119).then, Then::Wait(Wait::Proof));

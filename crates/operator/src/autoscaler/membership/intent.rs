@@ -250,11 +250,13 @@ fn stop(snapshot: &Snapshot) -> Option<Stop> {
     spec.membership.is_none().then_some(Stop::MembershipRemoved)
 }
 
-/// Returns the replicas that the usable metrics recommend. A recommendation in a direction that the spec disables does
-/// not count.
+/// Returns the replicas that the usable metrics recommend, or else the fallback's minimum. A recommendation in a
+/// direction that the spec disables does not count.
 fn recommended(free: &Decision) -> Option<Replicas> {
     let is_disabled = |limit: &Limit| matches!(limit.cause, LimitCause::Disabled { .. });
-    let (_, recommended) = free.merged()?;
+    let Some((_, recommended)) = free.merged() else {
+        return free.floor();
+    };
     Some(if free.limits().any(is_disabled) {
         free.desired
     } else {

@@ -1,7 +1,7 @@
 //! Tests changes that occur between a membership check and the resulting step, and changes that the watch has not
 //! delivered yet (M2, M3, M8, M13, M14a).
 
-use autoscaler_core::membership::{Join, Operation, Work};
+use autoscaler_core::membership::{Join, Leave, Operation, Work};
 use rstest::rstest;
 use serde_json::json;
 

@@ -139,6 +139,23 @@ async fn m5_source_outage_does_not_abort_a_leave() {
     Box::pin(drains(|_, since| if since < 20 { unread() } else { load(2.0) })).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn m5_fallback_that_needs_the_member_aborts_its_leave() {
+    let mut cluster = cluster("vernemq", 3, &no_windows(), &json!({}));
+    cluster.server.edit("web", |object| {
+        object["spec"]["fallback"] = json!({"afterSeconds": 1, "minReplicas": 3});
+    });
+    cluster.take_over();
+    cluster.delay_acts(std::time::Duration::from_secs(28));
+    let mut has_begun = false;
+    let read = |cluster: &mut TestCluster, _| {
+        has_begun |= cluster.autoscaler.membership.is_busy();
+        if has_begun { unread() } else { load(2.0) }
+    };
+    assert_eq!(sizes(&mut cluster, 200, read).await, [3]);
+    assert!(has_begun);
+}
+
 /// A pause ends the series of leaves, so a later scale-down must wait for its own cooldown.
 #[tokio::test(start_paused = true)]
 async fn m20_pausing_cancels_the_remaining_leaves_of_a_scale_down() {

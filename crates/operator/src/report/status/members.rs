@@ -42,16 +42,18 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &Membershi
         "samples are missing while a member leaves, which does not delay the leave".clone_into(&mut limited.message);
         status.summary = Some(clip(with_notes(LEAVING, decided), MAX_SUMMARY));
     } else if leave_contradicts_decision(membership, decided) {
-        let mut blocking = decision.metrics().filter(|step| step.blocks_since().is_some());
-        let reason = match blocking.next() {
-            Some(step) => Some(format!(
-                "metric {}: {}",
+        let blocking = decision.metrics().find(|step| step.blocks_since().is_some());
+        let text = if let Some(step) = blocking {
+            format!(
+                "{LEAVING}: metric {}: {}",
                 step.metric,
                 explain::reading_in(decision, step)
-            )),
-            None => explain::reason(decision),
+            )
+        } else if let Some(reason) = explain::reason(decision) {
+            format!("{LEAVING}: {reason}")
+        } else {
+            LEAVING.to_owned()
         };
-        let text = reason.map_or(LEAVING.to_owned(), |reason| format!("{LEAVING}: {reason}"));
         status.summary = Some(clip(with_notes(&text, decided), MAX_SUMMARY));
     }
 }

@@ -1,4 +1,4 @@
-//! Recognizes a liveness probe that would restart a leaving member, and a preStop hook that makes it leave (M24).
+//! Warns of pod settings that break a leave: a liveness probe that would restart the member, and a preStop hook (M24).
 
 use autoscaler_api::conditions::reason;
 use autoscaler_api::profile::FailingProbes;
@@ -67,7 +67,8 @@ pub(super) fn report(warning: String, report: &mut MembershipReport, last: Optio
 
 /// Returns the warning about a preStop hook that removes the member from its cluster.
 ///
-/// A command line names that action like the profile's commit: `vmq-admin cluster leave` is `/api/v1/cluster/leave`.
+/// The hook matches if it contains the last two segments of the commit's path, such as `cluster leave` for
+/// `/api/v1/cluster/leave`.
 pub(super) fn leaving_hook(pod: &PodSpec, profile: &Compiled) -> Option<String> {
     let commit = profile
         .spec()
