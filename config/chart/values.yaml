@@ -1,17 +1,20 @@
 # The source named "default": the one that a query goes to unless it names another.
 prometheus:
-  # Such as http://prometheus-operated.monitoring:9090. Leave it empty if you only scale on CPU, memory or adapters.
+  # The address of Prometheus, such as http://prometheus-operated.monitoring:9090. Leave it empty if you only scale on CPU, memory or adapters.
   url: ""
-  # Sent with every query. "{namespace}" becomes the namespace of the autoscaler: {X-Scope-OrgID: "{namespace}"}
+  # Headers of every query. "{namespace}" becomes the namespace of the autoscaler: {X-Scope-OrgID: "{namespace}"}
   headers: {}
+  # URL parameters of every query: {partial_response: false}
   parameters: {}
-  # Credentials are files of `secrets` or `configMaps`, such as /etc/secrets/prometheus-login/token.
+  # A file with a token. Credentials are files of `secrets` or `configMaps`, such as /etc/secrets/prometheus-login/token.
   bearerTokenFile: ""
-  # {Authorization: /etc/secrets/prometheus-login/header}
+  # Headers whose values are in files: {Authorization: /etc/secrets/prometheus-login/header}
   headerFiles: {}
-  # Not needed for a certificate from a public CA.
+  # A file with the server's CA. It is not needed for a certificate from a public CA.
   caFile: ""
+  # A client certificate, for mutual TLS.
   clientCertificateFile: ""
+  # The key of that certificate.
   clientKeyFile: ""
 
 # Further sources. Each has the fields of `prometheus`, a name, and the namespaces that may use it:
@@ -25,11 +28,13 @@ secrets: []
 configMaps: []
 
 image:
+  # The operator's image, without its tag.
   repository: localhost/metric-autoscaler
   # TAG, or TAG@sha256:DIGEST. Empty: the version of the chart.
   tag: ""
+  # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Names of the Secrets for the registry.
   pullSecrets: []
 
 # Watch only the namespace of the release, and install nothing outside it (docs/guide/tenants.md).
@@ -93,12 +98,32 @@ serviceAccount:
 
 # One replica is the leader, and the others are standbys.
 replicas: 2
-# The limits are enough for 10,000 simple autoscalers.
 resources:
+  # The requests of the operator's container.
   requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
+  # Its limits. docs/guide/operate.md says when to raise them.
   limits: {cpu: "1", memory: 384Mi, ephemeral-storage: 512Mi}
+# Added to kubernetes.io/os: linux.
 nodeSelector: {}
+# The tolerations of the operator's pods.
 tolerations: []
+# Replaces the default, which prefers different zones.
+affinity: {}
+# Replaces the default, which prefers different nodes.
+topologySpreadConstraints: []
+# The PriorityClass of the operator's pods.
 priorityClassName: ""
+# Each field replaces that of the default, which meets the Pod Security Standard `restricted`: {runAsUser: 1000}
+podSecurityContext: {}
+# The same for the operator's container.
+containerSecurityContext: {}
+# Further volumes of the operator's pods.
+extraVolumes: []
+# Further volume mounts of the operator's container.
+extraVolumeMounts: []
+# Labels of the pods, and of every object except the CRDs. They do not replace the chart's own labels.
+commonLabels: {}
+# Further labels of the operator's pods.
 podLabels: {}
+# Annotations of the operator's pods.
 podAnnotations: {}

@@ -20,6 +20,21 @@ installation for the whole cluster must fail instead of scaling everything twice
 {{ $text }}
 {{- end -}}
 
+{{/* (list $ TEMPLATE): renders the objects of a template, and adds the commonLabels that they do not have. */}}
+{{- define "metric-autoscaler.labeled" -}}
+{{- $labels := (first .).Values.commonLabels -}}
+{{- $text := include (last .) (first .) -}}
+{{- if not $labels }}{{ $text }}{{ else -}}
+{{- range regexSplit `(?m)^---\s*$` $text -1 -}}
+{{- with fromYaml . }}
+{{- $_ := set .metadata "labels" (merge (.metadata.labels | default dict) $labels) }}
+---
+{{ toYaml . }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/*
 (list $ NAMES): renders a JSON list of those namespaces in which a RoleBinding can be created, so that a deleted one does
 not fail every upgrade. Without a cluster, as in `helm template`, it lists all. A namespaced release may not read any.

@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.busy_pods") }}
+{{- define "metric-autoscaler.objects.busy_pods" }}
 {{- /* One file has the role and its admission policy, so that neither is installed alone. */}}
 {{- $namespaces := get (.Values.busyPods | default dict) "namespaces" }}
 {{- if $namespaces }}
@@ -13,5 +15,6 @@ kind: RoleBinding
 metadata: {name: metric-autoscaler-busy-pods, namespace: {{ quote . }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: metric-autoscaler-busy-pods}
 subjects: [{kind: ServiceAccount, name: metric-autoscaler, namespace: {{ quote $.Release.Namespace }}}]
+{{- end }}
 {{- end }}
 {{- end }}

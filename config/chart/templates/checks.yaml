@@ -1,5 +1,8 @@
 {{- /* Checks for which the schema cannot give a clear message. */}}
 {{- $mounted := include "metric-autoscaler.volumes" . | fromYaml }}
+{{- /* Kubernetes and the injectors of clouds and of Vault mount files by themselves. */}}
+{{- $others := list "/var/run" "/vault" }}
+{{- range .Values.extraVolumeMounts }}{{ $others = append $others (clean .mountPath | regexQuoteMeta) }}{{ end }}
 {{- $names := list }}
 {{- range append (.Values.sources | default list) .Values.prometheus }}
   {{- $names = append $names .name }}
@@ -11,8 +14,7 @@
     {{- fail "values must not contain credentials: put them into a Secret, list it in secrets, and set bearerTokenFile or headerFiles" }}
   {{- end }}
   {{- range list .bearerTokenFile .caFile .clientCertificateFile .clientKeyFile | concat (.headerFiles | default dict | values) | compact }}
-    {{- /* Kubernetes and the injectors of clouds and of Vault mount files by themselves. */}}
-    {{- if not (or (hasKey $mounted (dir .)) (hasPrefix "/var/run/" .) (hasPrefix "/vault/" .)) }}
+    {{- if not (or (hasKey $mounted (dir .)) (regexMatch (printf "^(%s)(/|$)" (join "|" $others)) .)) }}
       {{- fail (printf "nothing is mounted at %s: list NAME in secrets for /etc/secrets/NAME, or in configMaps for /etc/configmaps/NAME" (dir .)) }}
     {{- end }}
   {{- end }}

@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.members") }}
+{{- define "metric-autoscaler.objects.members" }}
 {{- $operator := list (dict "kind" "ServiceAccount" "name" "metric-autoscaler" "namespace" .Release.Namespace) | toJson }}
 {{- range include "metric-autoscaler.existing" (list . .Values.members.namespaces) | fromJsonArray }}
 ---
@@ -19,5 +21,6 @@ subjects: {{ $operator }}
 {{- range list "guard/who_may_lower" "guard/what_the_operator_writes" }}
 ---
 {{ include "metric-autoscaler.config" (list $ .) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.monitoring") }}
+{{- define "metric-autoscaler.objects.monitoring" }}
 {{- with .Values.monitoring }}
 {{- if .enabled }}
 {{- $monitor := include "metric-autoscaler.config" (list $ "monitoring/service_monitor") | fromYaml }}
@@ -24,5 +26,6 @@
 {{- if .kubePrometheus }}
 ---
 {{ include "metric-autoscaler.config" (list $ "monitoring/kube_prometheus") }}
+{{- end }}
 {{- end }}
 {{- end }}

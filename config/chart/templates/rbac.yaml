@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.rbac") }}
+{{- define "metric-autoscaler.objects.rbac" }}
 {{- $account := include "metric-autoscaler.config" (list . "rbac/service_account") | fromYaml }}
 {{- with get (.Values.serviceAccount | default dict) "annotations" }}{{ $_ := set $account.metadata "annotations" . }}{{ end }}
 {{ toYaml $account }}
@@ -34,4 +36,5 @@
 {{- range $objects }}
 ---
 {{ toYaml . }}
+{{- end }}
 {{- end }}

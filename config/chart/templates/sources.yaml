@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.sources") }}
+{{- define "metric-autoscaler.objects.sources" }}
 {{- if .Values.sources }}
 {{- $sources := deepCopy .Values.sources }}
 {{- /* As in `prometheus`, an empty string means that a field is not set. */}}
@@ -10,4 +12,5 @@ metadata: {name: metric-autoscaler-sources, namespace: {{ quote .Release.Namespa
 data:
   sources.yaml: |
     {{- dict "sources" $sources | toPrettyJson | nindent 4 }}
+{{- end }}
 {{- end }}

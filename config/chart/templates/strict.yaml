@@ -1,3 +1,5 @@
+{{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.strict") }}
+{{- define "metric-autoscaler.objects.strict" }}
 {{- if .Values.strict.enabled }}
 {{- $egress := include "metric-autoscaler.config" (list . "strict/egress") | fromYaml }}
 {{- $apiServer := index $egress.spec.egress 1 }}
@@ -11,5 +13,6 @@
 {{- if not .Values.namespaced }}
 ---
 {{ include "metric-autoscaler.config" (list . "strict/who_may_autoscale") }}
+{{- end }}
 {{- end }}
 {{- end }}

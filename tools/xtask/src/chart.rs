@@ -72,6 +72,57 @@ pub(crate) fn windows_violations(root: &Path) -> Result<Vec<String>> {
     Ok(found)
 }
 
+/// Checks that the values for the pod reach their fields, and that `commonLabels` reaches every object.
+pub(crate) fn ignored_values(root: &Path) -> Result<Vec<String>> {
+    let values = [
+        ("affinity", "/affinity", json!({"nodeAffinity": {}})),
+        (
+            "topologySpreadConstraints",
+            "/topologySpreadConstraints",
+            json!([{"maxSkew": 2}]),
+        ),
+        (
+            "podSecurityContext.runAsNonRoot",
+            "/securityContext/runAsNonRoot",
+            json!(false),
+        ),
+        (
+            "containerSecurityContext.runAsUser",
+            "/containers/0/securityContext/runAsUser",
+            json!(1000),
+        ),
+        ("extraVolumes[0]", "/volumes/1", json!({"name": "ca"})),
+        (
+            "extraVolumeMounts[0]",
+            "/containers/0/volumeMounts/1",
+            json!({"name": "ca", "mountPath": "/ca"}),
+        ),
+    ];
+    let command = format!("{TEMPLATE} {}", SAME[2].1.replace(" --include-crds", ""));
+    let flags = values
+        .iter()
+        .map(|(name, _, value)| format!(" --set-json={name}={value}"));
+    let flags = flags.collect::<Vec<_>>().concat();
+    let objects = render(
+        root,
+        &format!("{command}{flags} --set=commonLabels.team=a,prometheus.caFile=/ca/ca.crt"),
+    )?;
+
+    let mut found = Vec::new();
+    let labeled = objects.iter().filter(|it| it["metadata"]["labels"]["team"] == "a");
+    if labeled.count() != render(root, &command)?.len() {
+        found.push("with commonLabels, an object of the chart is missing or lacks the label".to_owned());
+    }
+    let deployment = objects.iter().find(|it| it["kind"] == "Deployment");
+    let pod = &deployment.context("the chart has no Deployment")?["spec"]["template"]["spec"];
+    for (name, pointer, value) in values {
+        if pod.pointer(pointer) != Some(&value) {
+            found.push(format!("the chart ignores the value {name}"));
+        }
+    }
+    Ok(found)
+}
+
 /// Copies a file or a directory, and follows symbolic links.
 fn copy_with_crlf(from: &Path, to: &Path) -> Result<()> {
     if from.is_file() {

@@ -8,13 +8,14 @@ use anyhow::Result;
 use crate::sources::{files, read};
 
 /// The files and directories that contain the manual and the tests.
-const PLACES: [&str; 9] = [
+const PLACES: [&str; 10] = [
     "README.md",
     "ARCHITECTURE.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "SECURITY.md",
     "config/README.md",
+    "config/chart/README.md",
     "docs",
     "examples",
     "tests",

@@ -5,6 +5,7 @@ mod fields;
 mod flags;
 mod metrics;
 mod reasons;
+mod values;
 
 use anyhow::Result;
 
@@ -48,6 +49,10 @@ pub(crate) fn all() -> Result<Vec<Generated>> {
         Generated {
             path: "docs/reference/metrics.md",
             text: metrics::markdown()?,
+        },
+        Generated {
+            path: "config/chart/README.md",
+            text: values::markdown()?,
         },
     ])
 }

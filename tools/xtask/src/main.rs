@@ -67,6 +67,7 @@ fn check(root: &Path) -> Result<ExitCode> {
         cycles::violations(root)?,
         chart::differences(root)?,
         chart::windows_violations(root)?,
+        chart::ignored_values(root)?,
         docs::violations(root)?,
     ]
     .concat();
