@@ -3,6 +3,7 @@
 mod closed_loop;
 mod inflated;
 mod queries;
+mod remedies;
 mod setup;
 
 use acceptance::docs::marked;

@@ -34,6 +34,7 @@ mod request_probe;
 mod sleep;
 mod stabilize;
 mod unready;
+mod unsampled;
 
 use std::collections::BTreeMap;
 
@@ -102,6 +103,7 @@ pub(crate) fn run_steps(
 
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
+    pipeline.note_unsampled_pods();
     let estimate = pipeline.estimate(history, &merged);
     pipeline.note_outage(&merged);
     let unready_floor = pipeline.floor_for_unready_replicas(&merged, estimate);

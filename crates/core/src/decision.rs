@@ -290,7 +290,7 @@ impl Decision {
                 || findings().any(|it| is_fault(it, since))
                 || !findings().any(|it| is_normal(it, since))
         };
-        let limits = |it: &Finding| it.limit.is_some() && is_fault(it, it.since.unwrap_or(self.at));
+        let limits = |it: &Finding| it.limits_scaling() && is_fault(it, it.since.unwrap_or(self.at));
         let findings = &self.trail.findings;
         self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_readiness_fault())
     }

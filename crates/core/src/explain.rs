@@ -67,13 +67,16 @@ pub fn summary(decision: &Decision) -> String {
     if !clauses.is_empty() {
         put(&mut text, format_args!(": {}", clauses.join("; ")));
     }
-    if let Some(from) = runaway_start(decision) {
+    if let Some(from) = runaway_start(decision)
+        && let Some(target) = decision.winner().and_then(|step| step.target)
+        && target.kind() == TargetKind::Value
+    {
         let to = decision.current;
         let hint = format!(
             "; the metric is still above its target value after scaling up from {from} to {to}: if it is a total, \
-             such as a queue length, use averageValue; if it is the mean load of the pods, query their sum, with the \
-             same number as averageValue; otherwise, if it covers a range of time, set cooldown.scaleUpSeconds to that \
-             range plus the pods' startup time"
+             such as a queue length, use averageValue; if it is a mean and each pod has its own series, query their \
+             sum, with the same number as averageValue; otherwise, if it covers a range of time, set \
+             cooldown.scaleUpSeconds to that range plus the pods' startup time"
         );
         text.push_str(&hint);
     }
@@ -86,10 +89,21 @@ pub fn summary(decision: &Decision) -> String {
     text
 }
 
-/// Detects runaway scaling: a metric with a `value` target is still too high after several scale-ups in a row. Returns
-/// the replica count before the first of them.
-///
-/// More replicas lower a latency but not a total, so the user has probably chosen the wrong target type.
+/// Returns the hint on runaway scaling for a metric that adds up the queues of the target's pods, if it applies.
+pub fn copies_of_a_queue(decision: &Decision, metric: &str) -> Option<String> {
+    if decision.winner()?.metric != metric {
+        return None;
+    }
+    let from = runaway_start(decision)?;
+    Some(format!(
+        "metric {metric} is still above its target value after scaling up from {from} to {}: if each pod reports the \
+         same queue, their sum grows with the replicas, so use max in place of sum",
+        decision.current
+    ))
+}
+
+/// Detects runaway scaling: a metric is still too high after several scale-ups in a row. Returns the replica count
+/// before the first of them.
 fn runaway_start(decision: &Decision) -> Option<Replicas> {
     // Scaling is runaway after this many scale-ups in a row, if they also multiplied the replicas by this number. The
     // threshold is lower at `maxReplicas`, because that bound ends the scale-ups early.
@@ -99,7 +113,6 @@ fn runaway_start(decision: &Decision) -> Option<Replicas> {
         3
     };
     let winner = decision.winner()?;
-    let is_value = winner.target.is_some_and(|target| target.kind() == TargetKind::Value);
     let is_above = winner
         .proposal
         .is_some_and(|proposal| proposal.basis == Basis::AboveTarget);
@@ -109,7 +122,7 @@ fn runaway_start(decision: &Decision) -> Option<Replicas> {
     });
     let (count, from) = scale_ups.fold((0, decision.current), |(count, _), change| (count + 1, change.from));
     let is_runaway = count >= threshold && decision.current.get() >= from.get().saturating_mul(threshold);
-    (is_value && is_above && is_runaway && !decision.is_outdated_latency(winner)).then_some(from)
+    (is_above && is_runaway && !decision.is_outdated_latency(winner)).then_some(from)
 }
 
 /// Returns the [`summary`] with a prefix that marks it as a dry run.

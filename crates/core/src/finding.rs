@@ -39,6 +39,11 @@ impl Finding {
         }
     }
 
+    /// Returns whether the finding limits a scale-down, or blocks a scale-up.
+    pub(crate) const fn limits_scaling(&self) -> bool {
+        self.limit.is_some() || matches!(self.cause, Cause::UnsampledPods { .. })
+    }
+
     /// Returns whether the finding concerns the named metric.
     pub fn is_about(&self, metric: &str) -> bool {
         self.metric.as_deref() == Some(metric)
@@ -273,6 +278,11 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
+    /// A metrics API has no sample of Ready pods, so they count as idle, and block a scale-up (R10).
+    UnsampledPods {
+        /// The number of pods.
+        count: Replicas,
+    },
     /// Another workload's series ended when the target was scaled to zero, so they cannot wake it (R25).
     EndedWithLastPod {
         /// The selector.
@@ -341,6 +351,7 @@ impl Cause {
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
             | Self::RelayDown { count, .. }
+            | Self::UnsampledPods { count }
             | Self::ResumedPods { count }
             | Self::ChangingPods { count } => Some(*count),
             Self::BackendDown { pods, .. } => *pods,
@@ -383,6 +394,7 @@ impl Cause {
             Self::UnscrapedPods { .. }
             | Self::SilentPods { .. }
             | Self::RelayDown { .. }
+            | Self::UnsampledPods { .. }
             | Self::UnreadyPods { .. }
             | Self::TargetDown { .. }
             | Self::BackendDown { .. }
@@ -427,6 +439,7 @@ impl Cause {
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
             | Self::RelayDown { count, .. }
+            | Self::UnsampledPods { count }
             | Self::ChangingPods { count }
             | Self::UnreadyPods { count, .. }
             | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {

@@ -24,6 +24,10 @@ use crate::{CommandOutput, waiting_jobs};
 /// The metadata keys of KEDA's Prometheus trigger that can select a tenant.
 pub(crate) const TENANT_FIELDS: [&str; 4] = ["customHeaders", "namespace", "queryParameters", "cortexOrgID"];
 
+const ZERO_RISK: &str = "convert wrote whenMissing: Zero and whenNaN: Zero to match KEDA's ignoreNullValues: true. With \
+    Thanos, Mimir or another store that several scrapers write to, a dead scraper then reads as no load, and the target \
+    scales down: for such a store, delete both fields";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     #[command(flatten)]
@@ -126,6 +130,8 @@ struct Converter<'a> {
     seen: Vec<Value>,
     /// The note on the dry run. It is the same for all objects, so it is printed once.
     dry_run: Option<String>,
+    /// Whether a query has got `whenMissing: Zero`.
+    has_zero: bool,
     out: CommandOutput,
 }
 
@@ -157,8 +163,15 @@ impl Converter<'_> {
 
     /// Returns the converted document, or `None` if it stays as it is.
     fn document(&mut self, document: &Document<'_>) -> Option<String> {
-        [HPA, SCALED_OBJECT].iter().find(|kind| document.text.contains(*kind))?;
         let place = format!("{}line {}", self.file, document.line);
+        for (_, object) in document.parse().into_iter().flat_map(documents::objects) {
+            if let Some(cause) = manifest::misspelling(&object) {
+                self.out
+                    .errors
+                    .push(format!("the document at {place} was not converted: {cause}"));
+            }
+        }
+        [HPA, SCALED_OBJECT].iter().find(|kind| document.text.contains(*kind))?;
         let failed = |error: &_| {
             self.out
                 .errors
@@ -236,6 +249,8 @@ impl Converter<'_> {
                 self.out.warnings.push(format!("{about}: {text}"));
             }
         }
+        let mut metrics = draft.object["spec"]["metrics"].as_array().into_iter().flatten();
+        self.has_zero |= metrics.any(|it| it["prometheus"].is_object() && it["whenMissing"] == "Zero");
         yaml::write(&draft.object, &draft.notes)
     }
 
@@ -266,6 +281,9 @@ impl Converter<'_> {
     }
 
     fn finish(mut self) -> CommandOutput {
+        if self.has_zero {
+            self.out.warnings.push(ZERO_RISK.to_owned());
+        }
         self.out.warnings.extend(self.dry_run);
         let missing = self
             .filter

@@ -10,6 +10,7 @@ mod probes;
 mod query;
 mod queue;
 mod results;
+mod shape;
 mod spec;
 mod target;
 mod triggers;
@@ -19,7 +20,7 @@ mod writers;
 use anyhow::{Result, ensure};
 use autoscaler_api::KIND;
 use autoscaler_promql::archive::Archive;
-use autoscaler_promql::mistakes::{LINT_IGNORE, ignored_rules};
+use autoscaler_promql::mistakes::{LINT_IGNORE, SeriesShape, ignored_rules};
 use clap::ValueEnum;
 use jiff::SignedDuration;
 
@@ -216,7 +217,13 @@ impl<'a> Linter<'a> {
                     if kind == KIND && !is_rejected {
                         own.extend(query::lost_checks(metric));
                     }
-                    own.extend(target::mistake(metric, workload, autoscaler.policy.scale_up.tolerance));
+                    let shape = self.shape(manifest, &autoscaler, metric).await;
+                    own.extend(target::mistake(
+                        metric,
+                        shape,
+                        workload,
+                        autoscaler.policy.scale_up.tolerance,
+                    ));
                     findings.extend(own.into_iter().filter_map(|it| it.locate_in_metric(manifest, metric)));
                 }
             }
@@ -226,6 +233,17 @@ impl<'a> Linter<'a> {
         self.checked += 1;
         findings.extend(mistakes.into_iter().map(|mistake| mistake.locate(manifest)));
         Ok(findings)
+    }
+
+    /// Returns the shape of a metric's series. If the source fails, the other checks report that.
+    async fn shape(&self, manifest: &Manifest, autoscaler: &Autoscaler, metric: &Metric) -> SeriesShape {
+        let Some(archive) = self.archive else {
+            return SeriesShape::Unknown;
+        };
+        let names = manifest.target_pods();
+        shape::find(archive, &autoscaler.namespace, metric, names.as_ref())
+            .await
+            .unwrap_or_default()
     }
 
     /// Reports a kind such as `deployment`. That is only a note for an HPA or KEDA, which accept it.

@@ -6,7 +6,9 @@ use std::cell::OnceCell;
 use std::path::Path;
 use std::rc::Rc;
 
-use autoscaler_api::KIND;
+use autoscaler_api::autoscaler::split_api_version;
+use autoscaler_api::{GROUP, KIND};
+use autoscaler_promql::PodNames;
 use serde_json::Value;
 
 use self::lines::Lines;
@@ -56,12 +58,39 @@ pub(crate) fn proper_kind(kind: &str) -> &str {
         .unwrap_or(kind)
 }
 
-/// Parses the objects in a file. A broken document is an error only if it mentions an autoscaler kind.
+/// Returns an error message if an object looks like an autoscaler, but its `kind` is misspelled or missing.
+pub(crate) fn misspelling(object: &Value) -> Option<String> {
+    const KINDS: [(&str, &str); 4] = [
+        ("MembershipProfile", GROUP),
+        (KIND, GROUP),
+        (HPA, "autoscaling"),
+        (SCALED_OBJECT, "keda.sh"),
+    ];
+    let [kind, version] = ["kind", "apiVersion"].map(|field| object[field].as_str().unwrap_or_default());
+    if KINDS.iter().any(|(known, _)| *known == kind) {
+        return None;
+    }
+    let group = version.split('/').next().unwrap_or_default();
+    let is_near = |one: &str, other: &str| strsim::osa_distance(&one.to_lowercase(), &other.to_lowercase()) <= 2;
+    let by_kind = KINDS.iter().find(|(known, _)| is_near(kind, known));
+    let meant = match by_kind {
+        Some((known, _)) => known,
+        None if !object["spec"]["scaleTargetRef"].is_object() => return None,
+        None if is_near(group, GROUP) || group.starts_with("metricautoscaler") => KIND,
+        None if is_near(group, "autoscaling") => HPA,
+        None => return None,
+    };
+    Some(format!("the kind {kind:?} is unknown: did you mean {meant}?"))
+}
+
+/// Parses the objects in a file. Reports a misspelled autoscaler kind, and a broken document that mentions an
+/// autoscaler kind.
 pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<String>) -> Vec<Manifest> {
     let mut manifests = Vec::new();
     for document @ Document { text, line } in documents::split(text) {
         let mut parsed: Value = document.parse().unwrap_or_else(|error| {
-            let is_named = AUTOSCALERS.iter().any(|kind| text.contains(kind));
+            let lower = text.to_lowercase();
+            let is_named = AUTOSCALERS.iter().any(|kind| lower.contains(&kind.to_lowercase()));
             if is_named {
                 let hint = if text.contains("{{") { RENDER_FIRST } else { "" };
                 errors.push(format!("{file}: skipped the document at line {line}: {error}{hint}"));
@@ -81,7 +110,13 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
         {
             parsed["kind"] = "Kustomization".into();
         }
-        for (pointer, mut object) in documents::objects(parsed).filter(|(_, object)| object["kind"].is_string()) {
+        for (pointer, mut object) in documents::objects(parsed) {
+            if let Some(cause) = misspelling(&object) {
+                errors.push(format!("{file}: skipped the document at line {line}: {cause}"));
+            }
+            if !object["kind"].is_string() {
+                continue;
+            }
             if !object["metadata"].is_object() {
                 object["metadata"] = Value::Null;
             }
@@ -134,6 +169,13 @@ impl Manifest {
             kind.map_or("Deployment", proper_kind),
             name,
         ]
+    }
+
+    /// Returns the pattern of the pod names of an autoscaler's target, if there is one.
+    pub(crate) fn target_pods(&self) -> Option<PodNames> {
+        let [_, kind, name] = self.target();
+        let version = self.object["spec"]["scaleTargetRef"]["apiVersion"].as_str();
+        PodNames::for_workload(split_api_version(version.unwrap_or("apps/v1")).0, kind, name)
     }
 
     /// Returns whether the object is an autoscaler. An HPA that KEDA created does not count, because its `ScaledObject`

@@ -5,9 +5,9 @@ use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
 use autoscaler_promql::metric_names::{is_duration, is_queue};
-use autoscaler_promql::mistakes::{QueryMistake, QueryUse};
+use autoscaler_promql::mistakes::{QueryMistake, QueryUse, SeriesShape};
 use autoscaler_promql::plan::Pitfall;
-use autoscaler_promql::{PlanError, PlannedQuery};
+use autoscaler_promql::{Leaf, Pick, PlanError, PlannedQuery};
 use serde_json::Value;
 
 #[derive(Debug, Clone)]
@@ -91,7 +91,19 @@ impl Metric {
             target: self.policy.target.map(Target::kind),
             is_per_pod: written.query.per_pod.is_some(),
             picks_series: written.series.is_some(),
+            shape: SeriesShape::Unknown,
         })
+    }
+
+    /// Returns the selectors of the query. With `series`, they leave out the series of other services.
+    pub(crate) fn leaves(&self) -> Vec<Leaf> {
+        let series = self.spec.prometheus.as_ref().and_then(|it| it.series.clone());
+        let matchers = Pick(series.unwrap_or_default()).matchers();
+        let plans = self.query.iter().filter_map(|query| query.plan().ok());
+        plans
+            .flat_map(|plan| &plan.leaves)
+            .map(|leaf| leaf.within(&matchers))
+            .collect()
     }
 
     /// Returns whether the query computes an average or a ratio.
@@ -128,9 +140,9 @@ impl Metric {
     }
 
     /// Finds a value that does not suit the type of the metric's target (R45).
-    pub(crate) fn wrong_target(&self) -> Option<QueryMistake> {
+    pub(crate) fn wrong_target(&self, shape: SeriesShape) -> Option<QueryMistake> {
         match self.query_use() {
-            Some(used) => used.wrong_target(),
+            Some(used) => QueryUse { shape, ..used }.wrong_target(),
             None => QueryMistake::value_for_queue(self.series_names().first()?, self.policy.target?.kind()),
         }
     }

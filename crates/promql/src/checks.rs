@@ -152,6 +152,8 @@ pub struct Checked {
     pub causes: Vec<Cause>,
     /// The age of the newest samples, if a probe has found that they are late.
     pub delay: SignedDuration,
+    /// Whether a probe has found that the query adds up queues that several of the target's pods report.
+    pub sums_own_queues: bool,
 }
 
 impl From<QueryResult> for Checked {
@@ -161,6 +163,7 @@ impl From<QueryResult> for Checked {
             amounts,
             causes: Vec::new(),
             delay: SignedDuration::ZERO,
+            sums_own_queues: false,
         }
     }
 }
@@ -271,6 +274,8 @@ pub async fn before_change<S: Store>(
         .filter_map(Selected::lateness)
         .max()
         .unwrap_or_default();
+    checked.sums_own_queues =
+        plan.is_sum_of_queues() && context.per_pod.is_none() && selectors.iter().any(|it| it.current.pods.len() > 1);
     let is_total = ranges::is_total(plan, context);
     // These run concurrently and share one deadline. The first only holds a scale-down.
     let (too_few, mut checked) = join(

@@ -1,13 +1,16 @@
 //! The mistakes with which a query works, but gives a wrong replica count (R45). The operator, `lint` and `replay` all
 //! take their definitions and remedies from here.
 
+pub mod conditions;
+
 use std::fmt;
 use std::time::Duration;
 
 use autoscaler_core::{RangeAdvice, TargetKind};
 use jiff::SignedDuration;
 
-use crate::metric_names::{QUEUES, has_word, is_duration, is_queue_length, is_response_time};
+use self::conditions::Condition;
+use crate::metric_names::{QUEUES, has_word, is_duration, is_queue_length, is_ratio, is_response_time};
 use crate::plan::Aggregation::{Extreme, Mean, Series, Total};
 use crate::plan::{Fix, Leaf, Measure, Pitfall, PlannedQuery, QueryPlan};
 
@@ -53,7 +56,7 @@ pub struct QueryMistake {
     /// What is wrong, and its effect.
     pub message: String,
     /// What must be true for this to be a mistake. `None` if that is known.
-    pub condition: Option<String>,
+    pub condition: Option<Condition>,
     /// The change that corrects it.
     pub remedy: Remedy,
     /// Whether the operator sends a Warning event.
@@ -105,7 +108,7 @@ impl QueryMistake {
                 "{name} is named like a queue, and with a target of type value, a long queue multiplies the replicas \
                  at every decision, up to maxReplicas"
             ),
-            condition: Some("it is the length of a queue".to_owned()),
+            condition: Some(conditions::QUEUE),
             remedy: Remedy::AverageValue,
             is_likely: true,
         })
@@ -127,7 +130,7 @@ impl QueryMistake {
             condition: None,
             remedy: Remedy::Query {
                 target: Some("set averageValue to the messages per second that one broker can take"),
-                query: "the sum of rate(vernemq_mqtt_publish_received[4m]) over the brokers".to_owned(),
+                query: r#"sum(rate(vernemq_mqtt_publish_received{namespace="NAMESPACE"}[4m]))"#.to_owned(),
             },
             is_likely: true,
         })
@@ -135,9 +138,12 @@ impl QueryMistake {
 
     /// Returns the remedy with its condition.
     pub fn advice(&self) -> String {
-        match &self.condition {
-            Some(condition) => format!("if {condition}, {}", self.remedy),
-            None => self.remedy.to_string(),
+        let Some(Condition { when, otherwise }) = &self.condition else {
+            return self.remedy.to_string();
+        };
+        match otherwise {
+            Some(otherwise) => format!("if {when}, {}; {otherwise}", self.remedy),
+            None => format!("if {when}, {}", self.remedy),
         }
     }
 }
@@ -147,6 +153,20 @@ pub fn advised_range(scrape_interval: Option<SignedDuration>, evaluation_interva
     let scrape_interval = scrape_interval.unwrap_or(SignedDuration::from_secs(30));
     let advice = RangeAdvice::new(SignedDuration::ZERO, scrape_interval, evaluation_interval);
     advice.advised.unsigned_abs()
+}
+
+/// What the series of a query describe, as far as a source has shown.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum SeriesShape {
+    /// No source was asked, or the labels do not tell.
+    #[default]
+    Unknown,
+    /// The target's pods have their own series.
+    OfEachPod,
+    /// Each selector has one series, which is no pod's of the target.
+    OneForAll,
+    /// Another workload supplies several series, as the replicas of a router do.
+    OfOtherPods,
 }
 
 /// A query, and how a metric uses its result.
@@ -160,6 +180,8 @@ pub struct QueryUse<'a> {
     pub is_per_pod: bool,
     /// Whether the metric sets `series`.
     pub picks_series: bool,
+    /// The shape of the query's series.
+    pub shape: SeriesShape,
 }
 
 impl QueryUse<'_> {
@@ -190,7 +212,10 @@ impl QueryUse<'_> {
         Some(QueryMistake {
             kind: MistakeKind::CounterWithoutRate,
             message: format!("{name} {what}, and without a rate, a counter only drives the replica count up"),
-            condition: is_counter.is_none().then(|| format!("{name} is a counter")),
+            condition: is_counter.is_none().then(|| Condition {
+                when: format!("{name} is a counter").into(),
+                otherwise: None,
+            }),
             remedy: Remedy::Query { target, query },
             is_likely: is_counter.is_some() || !is_named_like_gauge,
         })
@@ -224,14 +249,18 @@ impl QueryUse<'_> {
         let (message, (condition, remedy)) = match (target, plan.load) {
             (TargetKind::AverageValue, _) if plan.is_quantile => (
                 "the query returns a quantile, and averageValue divides it by the replica count",
-                ("it is a latency", Remedy::Value),
+                (conditions::LATENCY, Remedy::Value),
+            ),
+            (TargetKind::AverageValue, Some((Total, measure))) if self.is_ratio_of_all_pods(plan, measure) => (
+                "the query sums a ratio of all pods, so it returns no total, and averageValue divides it by the replica count",
+                (conditions::SUMMED_RATIO, Remedy::Value),
             ),
             (TargetKind::AverageValue, Some((Total, _) | (Extreme, Measure::Concurrency | Measure::Other))) => {
                 return None;
             }
             (TargetKind::AverageValue, Some((Series | Extreme, Measure::Duration))) if has_name(is_response_time) => (
                 "the query returns a duration, and averageValue divides it by the replica count",
-                ("it is a latency", Remedy::Value),
+                (conditions::LATENCY, Remedy::Value),
             ),
             (TargetKind::AverageValue, Some((Series | Extreme, Measure::Ratio))) => (
                 "the query returns a ratio, not a total, and averageValue divides it by the replica count",
@@ -244,30 +273,41 @@ impl QueryUse<'_> {
             (TargetKind::Value, Some((Mean, Measure::Rate))) => (
                 "a mean of rates lags behind new pods, so a target of type value adds too many replicas",
                 (
-                    "it is a mean over the target's pods",
+                    self.condition_for_sum(plan, conditions::RATE, conditions::RATE_WITH_VALUE),
                     self.total("replace value by the same averageValue"),
                 ),
             ),
             (TargetKind::Value, Some((Total, Measure::Rate | Measure::Concurrency))) => (
                 "a total does not fall with more replicas, so a target of type value drives the replicas to \
                  maxReplicas or minReplicas",
-                ("it is the total load", Remedy::AverageValue),
+                (conditions::TOTAL, Remedy::AverageValue),
             ),
             (TargetKind::AverageValue | TargetKind::Value | TargetKind::Utilization, _) => return None,
         };
+        debug_assert!(conditions::ALL.contains(&condition));
         Some(QueryMistake {
             kind: MistakeKind::UnreachableTarget,
             message: message.to_owned(),
-            condition: Some(condition.to_owned()),
+            condition: Some(condition),
             remedy,
             // More replicas can lower the number of requests in progress.
             is_likely: plan.load != Some((Total, Measure::Concurrency)),
         })
     }
 
+    /// Returns whether each series is one ratio for all pods. A queue divided by a capacity is a number of workers.
+    fn is_ratio_of_all_pods(self, plan: &QueryPlan, measure: Measure) -> bool {
+        let is_named = plan.measured.iter().all(|name| is_ratio(name));
+        match self.shape {
+            SeriesShape::OneForAll => is_named || measure == Measure::Quotient && !plan.measures_a_queue(),
+            SeriesShape::OfOtherPods => is_named,
+            SeriesShape::Unknown | SeriesShape::OfEachPod => false,
+        }
+    }
+
     /// Returns a condition and its remedy. That is a sum for a mean over pods, because a target of type `value` would
     /// multiply the old mean by new pods that have no rate yet (R8).
-    fn remedy_for_average_value(self, plan: &QueryPlan) -> (&'static str, Remedy) {
+    fn remedy_for_average_value(self, plan: &QueryPlan) -> (Condition, Remedy) {
         const KEEP: &str = "keep the target value";
         let is_latency = plan.latency_range.is_some() || plan.leaves.iter().any(|it| is_duration(it.selector.name()));
         let is_about_outcomes = |it: &Leaf| {
@@ -284,14 +324,29 @@ impl QueryUse<'_> {
         } else {
             plan.load
         };
+        let is_one_series = self.shape == SeriesShape::OneForAll && !plan.divides_by_pods;
         match load {
-            Some((Mean | Extreme, Measure::Rate)) => ("it is a mean over the target's pods", self.total(KEEP)),
+            // The rate of one counter is a total, whose sum is right.
+            Some((Mean | Extreme, Measure::Rate)) if is_one_series && plan.has_rate() => {
+                (conditions::TOTAL, self.total(KEEP))
+            }
+            Some((Mean, Measure::Other)) if is_one_series && plan.measures_a_queue() => {
+                (conditions::TOTAL, self.total(KEEP))
+            }
+            Some((Mean, Measure::Rate | Measure::Concurrency | Measure::Other)) if is_one_series => {
+                (conditions::LOAD_OF_ALL_PODS, Remedy::Value)
+            }
+            _ if is_one_series || self.is_ratio_of_all_pods(plan, Measure::Ratio) => (conditions::RATIO, Remedy::Value),
+            Some((Mean | Extreme, Measure::Rate)) => (
+                self.condition_for_sum(plan, conditions::RATE, conditions::RATE_OF_EACH_POD),
+                self.total(KEEP),
+            ),
             Some((Mean, Measure::Concurrency | Measure::Other)) => (
-                "it is the mean load of the target's pods (for copies of one total, use max; for a latency, use value)",
+                self.condition_for_sum(plan, conditions::LOAD, conditions::LOAD_OF_EACH_POD),
                 self.total(KEEP),
             ),
             Some((Mean | Extreme, Measure::Ratio | Measure::Quotient)) if may_be_utilization => (
-                "it is a utilization of the pods (for another ratio, use value)",
+                self.condition_for_sum(plan, conditions::UTILIZATION, conditions::UTILIZATION_OF_EACH_POD),
                 Remedy::Query {
                     target: Some(KEEP),
                     query: self.query.with_fixes(&[Fix::SumOfRatios]).unwrap_or_else(|| {
@@ -299,10 +354,19 @@ impl QueryUse<'_> {
                     }),
                 },
             ),
-            Some(_) | None => (
-                "it is a latency or a ratio (for a mean or a utilization of the pods, query the sum of their values; for copies of one total, use max)",
-                Remedy::Value,
-            ),
+            Some(_) | None => (conditions::RATIO_OF_ALL_PODS, Remedy::Value),
+        }
+    }
+
+    /// Returns the condition under which a sum corrects a mean. The sum of one series is the same number, so the user
+    /// must check for a series of each pod, unless that is `known`.
+    fn condition_for_sum(self, plan: &QueryPlan, known: Condition, unknown: Condition) -> Condition {
+        if plan.divides_by_pods {
+            conditions::DIVIDED
+        } else if self.shape == SeriesShape::OfEachPod {
+            known
+        } else {
+            unknown
         }
     }
 
@@ -323,194 +387,16 @@ fn queue_with_value(plan: &QueryPlan, target: TargetKind) -> Option<QueryMistake
     if !may_be_length || plan.is_mean || plan.is_quantile {
         return None;
     }
-    let mut names = plan.leaves.iter().map(|leaf| leaf.selector.name());
+    let mut names = plan.measured.iter();
     let mut mistake = names.find_map(|name| QueryMistake::value_for_queue(name, target))?;
-    if matches!(plan.load, Some((Extreme, _))) {
-        let condition = "it is the length of a queue (if each pod has its own, also use sum in place of max)";
-        mistake.condition = Some(condition.to_owned());
-    }
+    let condition = match plan.load {
+        Some((Extreme, _)) => conditions::LONGEST_QUEUE,
+        Some((Total, _)) => conditions::SUMMED_QUEUE,
+        _ => conditions::QUEUE,
+    };
+    mistake.condition = Some(condition);
     Some(mistake)
 }
 
 #[cfg(test)]
-mod tests {
-    use std::fmt::Write;
-
-    use TargetKind::{AverageValue, Value};
-
-    use super::*;
-
-    fn find(text: &str, target: TargetKind) -> Option<QueryMistake> {
-        let used = QueryUse {
-            query: &PlannedQuery::new(text, None),
-            target: Some(target),
-            is_per_pod: false,
-            picks_series: false,
-        };
-        let range = advised_range(None, SignedDuration::from_secs(15));
-        used.raw_counter(None, range).or_else(|| used.wrong_target())
-    }
-
-    #[test]
-    fn r45_right_queries_have_no_mistake() {
-        for (query, target) in [
-            ("sum(rate(a_sum[2m])) / sum(rate(a_count[2m]))", Value),
-            ("avg(rate(a_sum[2m]) / rate(a_count[2m]))", Value),
-            ("sum(rate(errors_total[2m]) / rate(all_total[2m]))", Value),
-            ("100 * sum(rate(cpu_total[2m])) / sum(limits)", Value),
-            ("avg(rate(cpu_total[2m])) / scalar(max(limits))", Value),
-            ("avg(histogram_quantile(0.9, rate(a_bucket[2m])))", Value),
-            ("avg(latency_seconds) and on () sum(rate(a_total[2m])) > 0", Value),
-            ("avg(job:errors:ratio_rate5m)", Value),
-            ("avg(connections)", Value),
-            ("max(sum by (pod) (rate(a_total[2m])))", Value),
-            ("max(rate(a_total[2m]))", AverageValue),
-            ("max(work_queue_depth)", AverageValue),
-            ("max(avg by (queue) (queue_depth))", AverageValue),
-            ("avg(job:errors_per_requests:rate5m)", Value),
-            ("sum(rate(cpu_total[2m])) / count(node_cpu_seconds_total)", Value),
-            ("avg(sum(rate(a_total[2m])))", AverageValue),
-            ("avg(a) * count(up)", AverageValue),
-            ("sum(a) / max(capacity)", AverageValue),
-            ("avg_over_time(sum(busy / most)[3m:15s])", AverageValue),
-            ("sum(vllm:kv_cache_usage_perc)", AverageValue),
-            ("max(sum by (cluster) (gpu_utilization))", AverageValue),
-            ("namespace:gpu_utilization:sum", AverageValue),
-            ("sum(gpu_utilization) / max(gpus)", AverageValue),
-            ("max(messages_per_sec)", AverageValue),
-            ("max(vllm:kv_cache_usage_perc)", Value),
-            ("avg(vllm:num_requests_waiting)", Value),
-            ("sum(queue_depth) / scalar(count(up))", Value),
-            ("sum(queue_depth) / sum(rate(done_total[2m]))", Value),
-            ("max(triton_average_queue_size)", Value),
-            ("max(exporter_queue_size) / max(exporter_queue_capacity)", Value),
-            ("max(nodejs_eventloop_lag_p99)", Value),
-            ("max(queueLatency)", Value),
-            ("max(sidekiq_queue_latency_seconds)", AverageValue),
-            ("job:container_cpu_usage", AverageValue),
-            (
-                "max(sidekiq_queue_latency_seconds) and on () max(queue_depth) > 0",
-                Value,
-            ),
-            ("time() - min(queue_oldest_timestamp)", Value),
-            (
-                "histogram_quantile(0.9, sum by (le) (rate(queue_size_bucket[2m])))",
-                Value,
-            ),
-        ] {
-            assert_eq!(find(query, target), None, "{query}");
-        }
-    }
-
-    #[test]
-    fn r45_each_remedy_leaves_no_mistake() {
-        let mut text = String::new();
-        for (query, target, is_likely) in [
-            ("sum(a_total{b='c'}) or vector(0)", AverageValue, true),
-            ("a_total", AverageValue, true),
-            ("avg(a_total)", Value, true),
-            ("avg(sum by (pod) (rate(a_total[2m])))", AverageValue, true),
-            (
-                "max_over_time((100 * avg(irate(cpu_seconds_total[2m])))[5m:])",
-                AverageValue,
-                true,
-            ),
-            ("max(avg by (zone) (rate(a_total[2m])))", AverageValue, true),
-            ("avg(avg by (pod) (pod:a:rate2m))", AverageValue, true),
-            ("sum(rate(a_total[2m])) / count(up)", AverageValue, true),
-            (
-                "sum(rate(a_total[2m])) / clamp_min(sum(up == 1), 1)",
-                AverageValue,
-                true,
-            ),
-            ("avg(rate(a_total[2m])) / (1024 * 1024)", AverageValue, true),
-            ("max(a_total)", Value, true),
-            ("sum(a) / max(b) / sum(c)", AverageValue, true),
-            ("avg(connections)", AverageValue, true),
-            ("avg(open - idle)", AverageValue, true),
-            ("avg(latency_seconds)", AverageValue, true),
-            ("avg(rate(a_sum[2m]) / rate(a_count[2m]))", AverageValue, true),
-            ("1 - avg(rate(idle_seconds_total[2m]))", AverageValue, true),
-            ("avg(histogram_quantile(0.9, rate(a_bucket[2m])))", AverageValue, true),
-            ("sum(rate(a_total[2m]))", Value, true),
-            ("60 * SUM(increase(a_total[2m])) or vector(0)", Value, true),
-            ("ceil(sum(rate(a_total[2m])) + sum(pod:b:rate2m))", Value, true),
-            ("sum(active_connections)", Value, false),
-            ("100 * avg(rate(a_total[2m]))", Value, true),
-            ("avg(rate(a_total[2m]) * on (pod) group_left () ready)", Value, true),
-            ("sum(rate(a_total[2m])) / count(up)", Value, true),
-            (
-                "sum(a) / scalar(max(kube_deployment_spec_replicas))",
-                AverageValue,
-                true,
-            ),
-            ("avg(work_queue_depth{namespace='shop'})", AverageValue, true),
-            ("avg(vllm:num_requests_waiting{namespace='shop'})", AverageValue, true),
-            ("sum(jobs_pending_total{namespace='shop'})", AverageValue, false),
-            ("sum(queue_jobs_processed_total)", AverageValue, true),
-            ("sum(queue_wait_seconds_sum)", AverageValue, true),
-            (
-                "avg(rate(container_cpu_usage_seconds_total{namespace='shop', pod=~'web-.*'}[2m])) * 100",
-                AverageValue,
-                true,
-            ),
-            (
-                "avg(avg_over_time((threads_busy{namespace='shop'} / threads_max{namespace='shop'})[3m:15s]))",
-                AverageValue,
-                true,
-            ),
-            ("max by (queue) (sidekiq_queue_backlog)", Value, true),
-            (
-                "sum(rabbitmq_queue_messages_ready) + sum(running) or vector(0)",
-                Value,
-                true,
-            ),
-            ("max(vllm:kv_cache_usage_perc{namespace='shop'})", AverageValue, true),
-            (
-                "100 * max(max_over_time(DCGM_FI_DEV_GPU_UTIL[1m])) or vector(0)",
-                AverageValue,
-                true,
-            ),
-            ("avg_over_time(max(busy / most)[3m:15s])", AverageValue, true),
-            ("max(sum by (pod) (busy) / sum by (pod) (most))", AverageValue, true),
-            ("service:errors:ratio", AverageValue, true),
-            ("max(rate(errors_total[2m]) / rate(all_total[2m]))", AverageValue, true),
-            ("max(cpuUtilization) or max(gpu_utilization)", AverageValue, true),
-            ("max(http_request_latency_seconds)", AverageValue, true),
-            (
-                "sum(aws_sqs_approximate_number_of_messages_visible_average)",
-                Value,
-                true,
-            ),
-            ("sum(trino_QueryManager_QueuedQueries)", Value, true),
-            ("sum(blocks) / (1 + count(up))", AverageValue, true),
-            (
-                "sum(avg_over_time(blocks[2m])) / sum(avg_over_time(kube_statefulset_status_replicas[2m]))",
-                AverageValue,
-                true,
-            ),
-            ("sum(blocks) / (count(up == 1) or vector(1))", AverageValue, true),
-            (
-                "max(blocks) / (max_over_time(count(up)[5m:]) + 0.01)",
-                AverageValue,
-                true,
-            ),
-            (
-                "avg_over_time((sum(blocks) / count(up))[2m:]) or vector(0)",
-                AverageValue,
-                true,
-            ),
-        ] {
-            let mistake = find(query, target).expect(query);
-            assert_eq!(mistake.is_likely, is_likely, "{query}");
-            let next = match &mistake.remedy {
-                Remedy::Query { query, .. } => find(query, AverageValue),
-                Remedy::Value => find(query, Value),
-                Remedy::AverageValue => find(query, AverageValue),
-            };
-            assert_eq!(next, None, "{query}");
-            writeln!(text, "{query}\n  {}\n  {}", mistake.message, mistake.advice()).unwrap();
-        }
-        insta::assert_snapshot!(text);
-    }
-}
+mod tests;

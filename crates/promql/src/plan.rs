@@ -12,6 +12,7 @@ use std::time::Duration;
 use autoscaler_core::Seconds;
 use jiff::SignedDuration;
 
+use crate::metric_names::is_queue_length;
 use crate::response::Pick;
 
 pub mod bounds;
@@ -157,6 +158,10 @@ pub struct QueryPlan {
     pub is_quantile: bool,
     /// The aggregation of the result, and what it measures. Only advice depends on this guess.
     pub(crate) load: Option<(Aggregation, Measure)>,
+    /// The metrics whose values make up the result.
+    pub(crate) measured: Vec<String>,
+    /// Whether the query divides by a number of pods.
+    pub(crate) divides_by_pods: bool,
     /// The name of the counter, if the query returns a raw counter, whose value only increases.
     pub counter: Option<String>,
     /// The labels that the query sets itself, by relabelling or in a join.
@@ -183,9 +188,13 @@ impl QueryPlan {
         self.leaves.iter().any(|leaf| leaf.rate_function.is_some())
     }
 
-    /// Returns whether the query adds up its series.
-    pub fn is_sum(&self) -> bool {
-        matches!(self.load, Some((Aggregation::Total, _)))
+    /// Returns whether the query adds up the lengths of queues, which is too much if its series are copies.
+    pub fn is_sum_of_queues(&self) -> bool {
+        self.load == Some((Aggregation::Total, Measure::Other)) && self.measures_a_queue()
+    }
+
+    pub(crate) fn measures_a_queue(&self) -> bool {
+        self.measured.iter().any(|name| is_queue_length(name))
     }
 
     /// Overrides the lookback of the query and of all its selectors with the user's `lookBackSeconds`.
@@ -371,6 +380,8 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         is_mean: mean::is_mean(&expression),
         is_quantile: mean::is_quantile(&expression),
         load: load::load(&expression),
+        measured: load::measured(&mut expression.clone()),
+        divides_by_pods: shape::any_part(&expression, load::divides_by_pods),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),
         latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),

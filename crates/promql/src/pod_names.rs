@@ -37,6 +37,18 @@ impl PodNames {
         Regex::new(&format!("^(?:{})$", self.0)).ok()
     }
 
+    /// Returns the pattern of a workload's pods. Returns `None` if its kind has no known pattern, or if the pods of
+    /// another workload could match it.
+    pub fn for_workload(group: &str, kind: &str, name: &str) -> Option<Self> {
+        match (group, kind) {
+            ("apps", "StatefulSet") => Some(Self::for_stateful_set(name)),
+            _ if Self::may_be_shared(name) => None,
+            ("apps", "Deployment") | ("argoproj.io", "Rollout") => Some(Self::for_deployment(name)),
+            ("apps", "ReplicaSet") | ("", "ReplicationController") => Some(Self::for_replica_set(name)),
+            _ => None,
+        }
+    }
+
     /// Returns the pattern for a StatefulSet's pods: `<name>-<ordinal>`.
     pub fn for_stateful_set(name: &str) -> Self {
         Self(format!("{}-[0-9]+", escaped(name)))

@@ -58,7 +58,7 @@ pub struct Labels {
 
 impl Labels {
     /// Returns the name and the value of each label.
-    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.ends.iter().scan(0, |start, &[name, value]| {
             let start = std::mem::replace(start, value);
             Some((&self.text[start..name], &self.text[name..value]))

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
+use autoscaler_testkit::wait::{eventually, eventually_slowly};
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::plugin::{autoscaler, mas, patched};
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 const SPAN: Duration = Duration::from_mins(30);
 const SCRAPE: Duration = Duration::from_secs(15);
@@ -68,7 +71,7 @@ async fn r2a_lint_finds_pods_that_are_scraped_twice_and_its_query_gives_the_need
     let env = TestEnv::with_prometheus("twice", options).await;
     let query = "sum(rate(services_total[2m]))";
     let [finding] = lint(&env.prometheus, on_query(query)).await.try_into().unwrap();
-    assert_contains(finding["message"].as_str().unwrap(), "services headless and web");
+    assert_contains(finding["message"].as_str().unwrap(), "values of service");
     for right in [
         "sum(rate(ports_total[2m])) / 2",
         "sum(rate(proxied_total[2m]))",
@@ -105,11 +108,25 @@ async fn r2a_lint_finds_a_counter_that_processes_keep_apart_but_not_one_that_res
         .with_history(format!("crashing_total{labels}"), SPAN, SCRAPE, |age| {
             age.as_secs_f64() % 300.0
         });
+    // This container crashes every three minutes, and one scrape then fails.
+    let looping = r#"{pod="web-b",instance="b:80",job="web"}"#;
+    let slowly = Duration::from_secs(30);
+    options = options
+        .with_history(format!("looping_total{looping}"), SPAN, slowly, |age| {
+            age.as_secs_f64() % 180.0
+        })
+        .with_history(format!("up{looping}"), SPAN, slowly, |age| {
+            f64::from(age.as_secs() % 180 > 0)
+        });
     let env = TestEnv::with_prometheus("resets", options).await;
     let (query, corrected) = ("sum(rate(apart_total[2m]))", "sum(rate(joined_total[2m]))");
     let [finding] = lint(&env.prometheus, on_query(query)).await.try_into().unwrap();
     assert_eq!(finding["rule"], "CounterResets");
-    for right in [corrected, "sum(rate(crashing_total[2m]))"] {
+    for right in [
+        corrected,
+        "sum(rate(crashing_total[2m]))",
+        "sum(rate(looping_total[2m]))",
+    ] {
         assert!(lint(&env.prometheus, on_query(right)).await.is_empty(), "{right}");
     }
     follow(&env, (query, 20), (corrected, 2)).await;
@@ -152,4 +169,151 @@ async fn r25_lint_finds_a_query_that_could_not_wake_the_target_and_its_remedy_sc
     env.wait_cannot_wake("web").await;
     env.edit("web", json!({"spec": trusted})).await;
     env.wait_wanted("Deployment", "web", 0).await;
+}
+
+/// Each case has two scrape targets, each with a counter of 10 a second. `own` are further labels of the counters.
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2a_lint_finds_copies_whatever_label_they_differ_in_and_nothing_else() {
+    let cases = [
+        ("container", "", true),
+        ("endpoint", "", true),
+        ("metrics_path", "", true),
+        ("prometheus_replica", "", true),
+        ("service", "queue", false),
+        ("pod", "", false),
+    ];
+    let mut options = PrometheusOptions::default();
+    for (label, own, _) in cases {
+        for value in ["a", "b"] {
+            let target = format!(r#"job="{label}",instance="{label}:80",{label}="{value}""#);
+            let own = if own.is_empty() {
+                String::new()
+            } else {
+                format!(r#",{own}="{value}""#)
+            };
+            options = options
+                .with_history(format!("up{{{target}}}"), SPAN, SCRAPE, |_| 1.0)
+                .with_history(format!("idle_total{{{target}}}"), SPAN, SCRAPE, |_| 1.0)
+                .with_history(format!("a_total{{{target}{own}}}"), SPAN, SCRAPE, |age| {
+                    10.0 * age.as_secs_f64()
+                });
+        }
+    }
+    let server = Prometheus::start(options).await.unwrap();
+    for (label, _, is_copy) in cases {
+        let findings = lint(&server, on_query(&format!("sum(rate(a_total{{job='{label}'}}[2m]))"))).await;
+        assert_eq!(findings.len(), usize::from(is_copy), "{label}: {findings:?}");
+        for finding in findings {
+            let total = server.value(finding["better"].as_str().unwrap()).await.unwrap();
+            assert!((total - 10.0).abs() < 0.5, "{label}: {total}");
+        }
+    }
+    let idle = "sum(max by (pod) (rate(idle_total{job='endpoint'}[2m])))";
+    assert!(lint(&server, on_query(idle)).await.is_empty());
+}
+
+/// Between releases, the jobs of a stable and a canary Service both scrape all pods. In a canary, each has a part.
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2a_remedy_for_two_services_keeps_all_load_in_the_next_canary() {
+    let pods = |is_canary: bool| {
+        let mut options = PrometheusOptions::default();
+        for pod in 0..6 {
+            for job in ["web-stable", "web-canary"] {
+                if !is_canary || (job == "web-canary") == (pod < 2) {
+                    let target = format!(r#"instance="{pod}:80",job="{job}",service="{job}""#);
+                    options = with_counter(options, "a_total", &target, if is_canary { 490.0 } else { 290.0 } / 6.0);
+                }
+            }
+        }
+        options
+    };
+    let before = Prometheus::start(pods(false)).await.unwrap();
+    let [finding] = lint(&before, on_query("sum(rate(a_total[2m]))"))
+        .await
+        .try_into()
+        .unwrap();
+    let env = TestEnv::with_prometheus("canary", pods(true)).await;
+    env.workload("Deployment", "app", 6).await;
+    env.create(&env.beta("Deployment", "app", on_query(finding["better"].as_str().unwrap())))
+        .await;
+    let _operator = env.operator().await;
+    env.wait_wanted("Deployment", "app", 10).await;
+}
+
+/// Every worker reports the same queue of 80 jobs, which needs 2 replicas.
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2a_queue_that_every_pod_reports_is_named_by_lint_and_by_the_hint_on_runaway_scaling() {
+    let env = TestEnv::new("one-queue").await;
+    env.workload("StatefulSet", "web", 2).await;
+    let query = format!("sum(work_queue_depth{{namespace='{}'}})", env.namespace);
+    let add_pod = |pod: u32| {
+        let (exporter, name) = (Exporter::start(), format!("web-{pod}"));
+        exporter.set("work_queue_depth", 80.0);
+        exporter.set("own_queue_depth", 10.0 * f64::from(pod + 1));
+        let labels = [("namespace", env.namespace.as_str()), ("pod", &name)];
+        env.prometheus
+            .add_target("workers", exporter.address(), &labels)
+            .unwrap();
+        exporter
+    };
+    let _operator = env.operator().await;
+    let fields = patched(on_query(&query), &json!({"maxReplicas": 9}));
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
+    let mut pods = Vec::new();
+    let mut running = 2;
+    while running < 9 {
+        pods.extend((u32::try_from(pods.len()).unwrap()..running).map(add_pod));
+        running = eventually("a scale-up", DEADLINE, || async {
+            Some(env.replicas("StatefulSet", "web").await).filter(|wanted| *wanted > running)
+        })
+        .await;
+    }
+    env.wait_summary_mentions("web", &["same queue", "max in place of sum"])
+        .await;
+
+    let findings = eventually_slowly("lint has enough samples", DEADLINE, || async {
+        Some(lint(&env.prometheus, on_query(&query)).await)
+            .filter(|it| it.iter().any(|it| it["rule"] == "ScrapedTwice"))
+    })
+    .await;
+    assert!(
+        lint(&env.prometheus, on_query(&query.replace("work", "own")))
+            .await
+            .is_empty()
+    );
+    let better = findings[0]["better"].as_str().unwrap();
+    let corrected = &better[better.find("sum(").unwrap()..];
+    env.edit("web", json!({"spec": on_query(corrected)})).await;
+    env.wait_wanted("StatefulSet", "web", 2).await;
+}
+
+/// Two jobs scrape one address. Their values are equal only if they read the same thing.
+#[rstest]
+#[case::another_queue(r#"queue="mail""#, 100.0, 0)]
+#[case::only_one_job_names_the_pod(r#"pod="web-0""#, 200.0, 1)]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r2a_only_series_with_equal_values_are_copies(
+    #[case] label: &str,
+    #[case] value: f64,
+    #[case] expected: usize,
+) {
+    let mut options = PrometheusOptions::default();
+    for (target, value) in [(r#"job="a""#.to_owned(), 200.0), (format!(r#"job="b",{label}"#), value)] {
+        options = options
+            .with_history(format!(r#"up{{instance="x:80",{target}}}"#), SPAN, SCRAPE, |_| 1.0)
+            .with_history(
+                format!(r#"queue_depth{{instance="x:80",{target}}}"#),
+                SPAN,
+                SCRAPE,
+                move |_| value,
+            );
+    }
+    let server = Prometheus::start(options).await.unwrap();
+    assert_eq!(lint(&server, on_query("sum(queue_depth)")).await.len(), expected);
+    let workers = "sum(queue_depth{job='a'} / up{job='a'})";
+    assert!(lint(&server, on_query(workers)).await.is_empty());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use acceptance::docs::{code_blocks, pages};
 use autoscaler_core::TargetKind;
 use autoscaler_promql::PlannedQuery;
-use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse};
+use autoscaler_promql::mistakes::{LINT_IGNORE, QueryUse, SeriesShape};
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
@@ -98,7 +98,7 @@ async fn r45_query_from_the_warning_gives_the_needed_replicas(#[case] query: &st
 async fn r45_remedy_for_each_kind_of_mean_gives_the_needed_replicas() {
     let env = busy_service().await;
     let _operator = env.operator().await;
-    let copies = ("for copies of one total, use max", "max(work_queue_depth)");
+    let copies = ("for one total or copies of it, use max", "max(work_queue_depth)");
     let ratios = (
         "the sum of their ratios",
         "avg_over_time(sum(threads_busy / threads_max)[3m:15s])",
@@ -225,6 +225,7 @@ fn r45_no_query_in_the_manual_has_a_likely_mistake() {
                     .find_map(|(field, kind)| part["target"].get(field).map(|_| kind)),
                 is_per_pod: part["prometheus"]["perPod"].is_object(),
                 picks_series: false,
+                shape: SeriesShape::Unknown,
             };
             let found = used.raw_counter(None, SPAN).or_else(|| used.wrong_target());
             assert_eq!(found.filter(|mistake| mistake.is_likely), None, "{text}");

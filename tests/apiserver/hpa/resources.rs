@@ -145,3 +145,47 @@ async fn r26_utilization_from_pod_level_requests_is_the_hpas_without_the_overhea
         (of_hpa, of_operator.to_string())
     );
 }
+
+/// Each of four pods uses 72 % of its request, but the metrics API has a sample of only two.
+#[tokio::test]
+#[ignore = "waits two minutes for the Warning: make test-extended"]
+async fn r10_ready_pods_without_a_sample_that_block_a_scale_up_raise_a_warning() {
+    let env = TestEnv::with_metrics_apis("unsampled").await;
+    let spec = json!({"containers": [{"name": "app", "image": "none", "resources": requests("1")}]});
+    let pods = deploy(&env, 4, spec, "720m").await;
+    let ready = json!({"type": "Ready", "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    for pod in &pods {
+        let command = format!(
+            "patch pod {pod} --subresource=status -p {}",
+            json!({"status": {"conditions": [ready]}})
+        );
+        env.typed(&command, "").await.unwrap();
+    }
+    let serve = |pods: &[String]| {
+        let usage = |name: &String| PodUsage {
+            name: name.clone(),
+            ..pod_usage("", 1, &["app"], ["720m", "1Mi"]).remove(0)
+        };
+        let usage: Vec<_> = pods.iter().map(usage).collect();
+        env.serve(move |_| Answer::Usage(usage.clone()));
+    };
+    serve(&pods[..2]);
+    let _operator = env.operator().await;
+    let cpu = json!({"resource": {"name": "cpu", "target": {"averageUtilization": 50}}});
+    env.create(&env.beta("Deployment", "web", json!({"metrics": [cpu]})))
+        .await;
+    let summary = env
+        .wait_summary("web", "ScalingLimited", "True", "AwaitingSamples")
+        .await;
+    assert!(
+        summary.contains("no sample of 2 of the Ready pods") && !summary.contains("new or not Ready"),
+        "{summary}"
+    );
+    eventually("the Warning", DEADLINE, || async {
+        env.events("web", "ScaleDownLimitedByMetric").await.pop()
+    })
+    .await;
+
+    serve(&pods);
+    env.wait_wanted("Deployment", "web", 6).await;
+}

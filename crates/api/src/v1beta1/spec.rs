@@ -215,6 +215,16 @@ impl Spec {
         self.data_checks != Some(DataChecks::Disabled)
     }
 
+    /// Returns whether a metric is trusted to wake the target without a check: one of a metrics adapter, or a query
+    /// with `dataChecks: Disabled`. A metric with a value for each pod cannot wake it.
+    pub fn is_trusted_to_wake(&self) -> bool {
+        let metrics = [self.named_metrics(), self.queue_parts()];
+        metrics.iter().flatten().any(|(_, metric)| match &metric.prometheus {
+            Some(prometheus) => prometheus.query.per_pod.is_none() && !metric.is_checked(),
+            None => metric.external.is_some() || metric.object.is_some(),
+        })
+    }
+
     /// Returns the queries that are not metrics, each with the name of its field.
     pub fn limiting_queries(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let busy = self.busy_pods.iter().map(|busy| ("busyPods", busy.query.as_str()));

@@ -91,6 +91,10 @@ pub fn cause(cause: &Cause) -> String {
             ),
             "when the scrape target is up, or when those pods run on other nodes",
         ),
+        Cause::UnsampledPods { count } => format!(
+            "the metrics API has no sample of {count} of the Ready pods, so they count as idle and block a scale-up: \
+             run kubectl top pod, and read the log of metrics-server or the adapter"
+        ),
         Cause::SilentPods { selector, count } => hold(
             &format!("{} is missing from {}", short(selector), pods(*count)),
             "when every Ready pod has a series, at the latest 6 hours after the last sample",

@@ -94,7 +94,7 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
 /// Describes the metrics that limit a scale-down because some pods have no data, or turned unready. Returns `None` if
 /// there are none.
 pub fn estimated(decision: &Decision) -> Option<String> {
-    let limits = |step: &&MetricStep| decision.findings(&step.metric).any(|finding| finding.limit.is_some());
+    let limits = |step: &&MetricStep| decision.findings(&step.metric).any(crate::Finding::limits_scaling);
     let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));
     (!text.is_empty()).then_some(text)
 }
@@ -222,10 +222,12 @@ fn proposed(step: &MetricStep, target: Target, proposal: Proposal) -> String {
     // The pods' average then lies above the target value, so the verdict alone would seem to contradict it (R10).
     let has_idle_pods = step.pods.is_some_and(|pods| pods.missing + pods.unready > 0);
     if has_idle_pods && proposal.compared > target.amount() {
-        return format!(
-            "{text}; with the unmeasured pods counted as idle: {}",
-            verdict(proposal)
-        );
+        let has_new_pods = step.pods.is_some_and(|pods| pods.young + pods.unready > 0);
+        let verdict = match proposal.basis {
+            Basis::AwaitsReplicas if !has_new_pods => "no scale-up".to_owned(),
+            _ => verdict(proposal),
+        };
+        return format!("{text}; with the unmeasured pods counted as idle: {verdict}");
     }
     format!("{text}, {}", verdict(proposal))
 }

@@ -57,7 +57,11 @@ pub(super) fn fill(draft: &mut Draft, hpa: &Value) -> Result<()> {
     {
         draft.spec()["cooldown"] = json!({"scaleToZeroSeconds": seconds});
     }
+    if let Some(seconds) = spec.get("syncPeriodSeconds") {
+        draft.spec()["intervalSeconds"] = seconds.clone();
+    }
     let known = [
+        "syncPeriodSeconds",
         "scaleTargetRef",
         "minReplicas",
         "maxReplicas",

@@ -299,3 +299,45 @@ fn marks_of_deployment_tools_are_dropped_only_from_an_export(#[case] uid: &str, 
         [is_kept, is_kept, true]
     );
 }
+
+#[test]
+fn sync_period_of_an_hpa_becomes_the_interval() {
+    let text = hpa("targetCPUUtilizationPercentage: 50, syncPeriodSeconds: 30");
+    assert_eq!(spec_of(&text)["intervalSeconds"], 30);
+    assert!(file(&text).warnings.iter().all(|it| !it.contains("syncPeriodSeconds")));
+}
+
+#[test]
+fn risk_of_kedas_default_for_an_empty_result_is_stated_once() {
+    let count = |text: &str| file(text).warnings.iter().filter(|it| it.contains("Thanos")).count();
+    let text = scaled_object("maxReplicaCount: 9", &[QUEUE]);
+    assert_eq!(count(&format!("{text}---\n{}", text.replace("web", "mail"))), 1);
+    assert_eq!(count(&text.replace("query:", "ignoreNullValues: 'false', query:")), 0);
+}
+
+#[rstest]
+#[case("autoscaling/v2", "HorizontalPodAutoScaler", true)]
+#[case("autoscaling/v2", "HorizontalPodAutoscalers", true)]
+#[case("autoscaling/v2", "HPA", true)]
+#[case("metricautoscaler.dev/v1beta1", "MetricAutoScaler", true)]
+#[case("metricautoscaler.dev/v1beta1", "MetricsAutoscaler", true)]
+#[case("metricautoscaler.io/v1beta1", "Autoscaler", true)]
+#[case("metricautoscaler.dev/v1beta1", "", true)]
+#[case("keda.sh/v1alpha1", "scaledobject", true)]
+#[case("keda.sh/v1alpha1", "ScaledJob", false)]
+#[case("http.keda.sh/v1alpha1", "HTTPScaledObject", false)]
+#[case("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", false)]
+#[case("metricautoscaler.dev/v1alpha1", "MembershipProfil", true)]
+#[case("metricautoscaler.dev/v1alpha1", "MembershipProfile", false)]
+fn kind_that_nearly_is_an_autoscaler_is_an_error_beside_a_valid_one(
+    #[case] version: &str,
+    #[case] kind: &str,
+    #[case] is_error: bool,
+) {
+    let valid = hpa("targetCPUUtilizationPercentage: 50");
+    let text = format!("{valid}---\napiVersion: {version}\nkind: {kind}\nspec: {{scaleTargetRef: {{name: mail}}}}\n");
+    assert_eq!(file(&text).errors.len(), usize::from(is_error));
+    let mut errors = Vec::new();
+    crate::manifest::parse("all.yaml", &text, "shop", &mut errors);
+    assert_eq!(errors.len(), usize::from(is_error), "{errors:?}");
+}

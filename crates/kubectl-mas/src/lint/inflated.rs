@@ -1,7 +1,8 @@
 //! Finds series that make a query's result higher than the load. Only the data shows them, and the operator does not
 //! correct them (R2a).
+//!
+//! One test finds all copies: a query that merges or excludes them must have a lower result.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
@@ -9,14 +10,14 @@ use autoscaler_promql::archive::{Archive, Points};
 use autoscaler_promql::plan::Fix;
 use autoscaler_promql::{Leaf, PlannedQuery, QueryPlan, When, label};
 use jiff::{SignedDuration, Timestamp};
-use serde_json::json;
 
 use super::finding::{Mistake, QUERY, Rule};
 use super::query::Facts;
 use crate::metric::Metric;
 use crate::prometheus::to_error;
+use crate::promql::picked;
 
-/// The period in which the resets of a counter are counted.
+/// The period in which the resets of a counter are counted, and the values of copies are compared.
 const PERIOD: SignedDuration = SignedDuration::from_mins(15);
 
 /// Returns the first cause that inflates a metric's result.
@@ -26,26 +27,21 @@ pub(super) async fn find(
     metric: &Metric,
     facts: &Facts,
 ) -> Result<Option<Mistake>> {
-    let Some(query) = &metric.query else { return Ok(None) };
+    let (Some(query), Some(written)) = (&metric.query, &metric.spec.prometheus) else {
+        return Ok(None);
+    };
     let check = Check {
         archive,
         query,
+        series: written.series.as_ref(),
         namespace,
         now: Timestamp::now(),
     };
-    // With `series`, the series of other services do not matter.
-    let picked = metric
-        .spec
-        .prometheus
-        .iter()
-        .filter_map(|it| it.series.as_ref())
-        .flatten();
-    let picked: Vec<_> = picked
-        .map(|(name, value)| format!("{}={}", label(name), json!(value)))
-        .collect();
-    for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
-        let leaf = leaf.within(&picked);
-        if let Some(mistake) = check.scraped_twice(&leaf).await? {
+    // Copies do not change a mean.
+    let may_count_twice = query.plan().is_ok_and(|plan| !plan.is_mean);
+    let sums_queues = written.query.per_pod.is_none() && query.plan().is_ok_and(QueryPlan::is_sum_of_queues);
+    for leaf in metric.leaves() {
+        if may_count_twice && let Some(mistake) = check.copies(&leaf, sums_queues).await? {
             return Ok(Some(mistake));
         }
         // The rule `RateOfGauge` reports a gauge.
@@ -64,51 +60,119 @@ pub(super) async fn find(
 struct Check<'a> {
     archive: &'a Archive,
     query: &'a PlannedQuery,
+    /// The metric's field `series`.
+    series: Option<&'a BTreeMap<String, String>>,
     namespace: &'a str,
     now: Timestamp,
 }
 
 impl Check<'_> {
-    /// Finds an address that is scraped under several jobs or Services, if that changes the query's result.
-    async fn scraped_twice(&self, leaf: &Leaf) -> Result<Option<Mistake>> {
-        for (label, by) in [("job", "instance, job"), ("service", "instance, job, service")] {
-            // `up` has only the labels of a scrape target, so an application's own label `service` does not count.
-            let selector = leaf.instant(SignedDuration::ZERO);
-            let targets = self
-                .ask(&format!("count by ({by}) ({selector}) and on ({by}) up"))
-                .await?;
-            let Some((instance, values)) = shared_instance(&targets, label) else {
+    /// Finds copies of a selector's series. The remedy removes every kind of copy that lowers the result.
+    async fn copies(&self, leaf: &Leaf, sums_queues: bool) -> Result<Option<Mistake>> {
+        let selector = leaf.instant(SignedDuration::ZERO);
+        // `up` has only the labels of a scrape target, so an application's own labels are never merged.
+        let targets = self.ask(&format!("up and on (job, instance) {selector}")).await?;
+        // Pods on the host's network share an address. A job that names no pod can still scrape a copy.
+        let pods = "count by (instance) (count by (instance, pod) (up{pod!=\"\"}))";
+        let is_shared = self
+            .result(&format!("max({pods} and on (instance) {selector})"))
+            .await?
+            > 1.0;
+        let same: &[&str] = if is_shared { &["instance", "pod"] } else { &["instance"] };
+        let of_one_address = self.differing_labels(&targets, same);
+        let of_all_pods = self.differing_labels(&targets, &["namespace", "job"]);
+
+        let mut candidates = vec![(
+            Fix::Containers,
+            "cAdvisor also exports the total of each pod".to_owned(),
+        )];
+        let reporters = leaf.within(&[r#"reporter=~"source|destination""#.to_owned()]);
+        let reporters = reporters.instant(SignedDuration::ZERO);
+        if self
+            .result(&format!("count(count by (reporter) ({reporters}))"))
+            .await?
+            > 1.0
+        {
+            let cause = "Istio reports each request at both its source and its destination";
+            candidates.push((Fix::Destination(leaf.selector.name()), cause.to_owned()));
+        }
+        let is_one_queue =
+            sums_queues && of_all_pods.contains("instance") && self.are_equal(leaf, &of_all_pods).await?;
+        let mut labels = Vec::from_iter(of_one_address.clone());
+        let names = labels.join(" and ");
+        let mut cause = format!("Prometheus scrapes an address more than once, with different values of {names}");
+        if is_one_queue {
+            labels = Vec::from_iter(&of_all_pods | &of_one_address);
+            "several pods report the same queue length".clone_into(&mut cause);
+        }
+        if is_one_queue || !labels.is_empty() && self.are_equal(leaf, &of_one_address).await? {
+            candidates.push((Fix::Merge(&labels), cause));
+        }
+
+        let (mut fixes, mut causes) = (Vec::new(), Vec::new());
+        let mut lowest = self.result(&picked(self.query.text(), self.series)).await?;
+        for (fix, cause) in candidates {
+            let Some(text) = self.query.with_fixes(&[fixes.as_slice(), &[fix]].concat()) else {
                 continue;
             };
-            let fixes: Vec<_> = values.iter().skip(1).map(|value| Fix::Without(label, value)).collect();
-            let Some(better) = self.query.with_fixes(&fixes) else {
-                continue;
-            };
-            let (before, after) = (self.result(self.query.text()).await?, self.result(&better).await?);
+            let result = self.result(&picked(&text, self.series)).await?;
             // Copies are scraped at different times, so a small difference proves nothing.
-            let is_inflated = after > 0.0 && before > after * 1.1;
-            // Without load, the results cannot show a difference, so the finding is a guess.
-            let is_idle_sum = before == 0.0 && self.query.plan().is_ok_and(QueryPlan::is_sum);
-            if is_inflated || is_idle_sum {
-                let message = format!(
-                    "Prometheus scrapes {instance} more than once, with the {label}s {}, so the query counts its load \
-                     more than once: remove the extra scrape, or exclude it",
-                    values.join(" and ")
-                );
-                let mistake = Mistake::new(Rule::ScrapedTwice, QUERY, message).better(better);
-                return Ok(Some(mistake.guessed(!is_inflated)));
+            if result > 0.0 && lowest > result * 1.1 {
+                lowest = result;
+                fixes.push(fix);
+                causes.push(cause);
             }
         }
-        Ok(None)
+        if fixes.is_empty() {
+            return Ok(None);
+        }
+        let message = format!("{}, so the query counts the load more than once", causes.join(", and "));
+        let mistake = Mistake::new(Rule::ScrapedTwice, QUERY, message).better(self.query.with_fixes(&fixes));
+        Ok(Some(if is_one_queue {
+            mistake.only_if("the pods share one queue")
+        } else {
+            mistake
+        }))
+    }
+
+    /// Returns the labels that differ among scrape targets that have the `same` labels.
+    fn differing_labels(&self, targets: &[Points], same: &[&str]) -> BTreeSet<String> {
+        let mut first: BTreeMap<Vec<_>, &Points> = BTreeMap::new();
+        let mut differing = BTreeSet::new();
+        for target in targets {
+            let group = same.iter().map(|name| target.labels.get(name)).collect();
+            let other = first.entry(group).or_insert(target);
+            for (name, _) in target.labels.pairs().chain(other.labels.pairs()) {
+                let is_picked = self.series.is_some_and(|series| series.contains_key(name));
+                if target.labels.get(name) != other.labels.get(name) && !is_picked {
+                    differing.insert(label(name));
+                }
+            }
+        }
+        differing
+    }
+
+    /// Returns whether the series that differ only in `labels` have nearly the same values, as copies do. A gauge can
+    /// change much between two scrapes, so its means are compared.
+    async fn are_equal(&self, leaf: &Leaf, labels: &BTreeSet<String>) -> Result<bool> {
+        let values = match leaf.rate_function {
+            Some(_) => leaf.instant(SignedDuration::ZERO),
+            None => leaf.function_over_range("avg_over_time", PERIOD, SignedDuration::ZERO),
+        };
+        let labels = labels.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        let total = |function| format!("sum({function} without ({labels}) ({values}))");
+        Ok(self.result(&format!("{} / {}", total("min"), total("max"))).await? > 0.9)
     }
 
     /// Finds a counter that falls more than three times, and in more than one of seven scrapes. Two processes that answer
-    /// at random make it fall in one of four, whereas a container that keeps crashing restarts only every five minutes.
+    /// at random make it fall in one of four. A container that keeps crashing also fails scrapes, so it does not count.
     async fn frequent_resets(&self, leaf: &Leaf) -> Result<Option<Mistake>> {
         let of = |function| leaf.function_over_range(function, PERIOD, SignedDuration::ZERO);
         let (resets, samples) = (of("resets"), of("count_over_time"));
+        let failed = format!("min_over_time(up[{}s]) == 0", PERIOD.as_secs());
+        let frequent = format!("({resets}) > 3 and ({resets}) * 7 > ({samples})");
         let count = self
-            .result(&format!("max(({resets}) > 3 and ({resets}) * 7 > ({samples}))"))
+            .result(&format!("max(({frequent}) unless on (job, instance) ({failed}))"))
             .await?;
         if count == 0.0 {
             return Ok(None);
@@ -139,19 +203,4 @@ impl Check<'_> {
             Err(rejection) => Err(to_error(rejection)),
         }
     }
-}
-
-/// Returns an instance that has several values of `label`, and those values. The value with the most instances comes
-/// first, so that a query that keeps only it loses no pod.
-fn shared_instance<'a>(targets: &'a [Points], label: &str) -> Option<(&'a str, Vec<&'a str>)> {
-    let mut by_instance: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for target in targets {
-        if let Some((instance, value)) = target.labels.get("instance").zip(target.labels.get(label)) {
-            by_instance.entry(instance).or_default().insert(value);
-        }
-    }
-    let (instance, values) = by_instance.iter().find(|(_, values)| values.len() > 1)?;
-    let mut values: Vec<_> = values.iter().copied().collect();
-    values.sort_by_cached_key(|value| Reverse(by_instance.values().filter(|own| own.contains(value)).count()));
-    Some((instance, values))
 }

@@ -1,7 +1,6 @@
 //! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
 use autoscaler_core::{Cause, explain, queue};
-use autoscaler_promql::PodNames;
 use autoscaler_promql::archive::Archive;
 
 use super::finding::{Mistake, QUERY, Rule};
@@ -54,22 +53,12 @@ pub(super) async fn wake_mistakes<'a>(
     manifest: &Manifest,
 ) -> Vec<(&'a Metric, Mistake)> {
     let mut mistakes = Vec::new();
-    if autoscaler.policy.bounds.sleeps_after().is_none() {
+    if autoscaler.policy.bounds.sleeps_after().is_none() || autoscaler.spec.is_trusted_to_wake() {
         return mistakes;
     }
-    let names = match manifest.target() {
-        [_, "StatefulSet", name] => Some(PodNames::for_stateful_set(name)),
-        [_, "Deployment", name] if !PodNames::may_be_shared(name) => Some(PodNames::for_deployment(name)),
-        _ => None,
-    };
+    let names = manifest.target_pods();
     for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
-        // The operator trusts a metrics adapter, and a query without data checks.
-        let is_of_adapter = metric.spec.external.is_some() || metric.spec.object.is_some();
-        let is_total = metric.query_use().is_some_and(|used| !used.is_per_pod);
-        if is_of_adapter || is_total && !metric.spec.is_checked() {
-            return Vec::new();
-        }
-        let may_wake = is_total && queue::may_wake(metric.name());
+        let may_wake = metric.query_use().is_some_and(|used| !used.is_per_pod) && queue::may_wake(metric.name());
         if may_wake && let Some((query, _)) = autoscaler.probe(metric) {
             let obstacle = archive.obstacle_to_waking(&query, &autoscaler.namespace, names.as_ref());
             let Some(cause) = obstacle.await else {

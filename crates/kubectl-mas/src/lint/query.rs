@@ -152,7 +152,7 @@ fn raw_counter(metric: &Metric, is_counter: Option<bool>, range: Duration) -> Op
     let found = metric.query_use()?.raw_counter(is_counter, range)?;
     let mistake = Mistake::new(Rule::CounterWithoutRate, QUERY, found.message).better(found.remedy.to_string());
     Some(match found.condition {
-        Some(condition) => mistake.only_if(condition),
+        Some(condition) => mistake.only_if(condition.to_string()),
         None => mistake,
     })
 }

@@ -1,7 +1,7 @@
 //! Finds target values that do not suit their metric or their workload.
 
 use autoscaler_core::{Quantity, TargetKind};
-use autoscaler_promql::mistakes::Remedy;
+use autoscaler_promql::mistakes::{Remedy, SeriesShape};
 use serde_json::Value;
 
 use super::finding::{Mistake, Rule};
@@ -20,19 +20,24 @@ const LEAST_MEMORY: f64 = 1_048_576.0;
 const MANY_CORES: f64 = 50.0;
 
 /// Returns the mistake in a metric's `target` field, if there is one. `tolerance` is the scale-up tolerance.
-pub(super) fn mistake(metric: &Metric, workload: Option<&Value>, tolerance: Quantity) -> Option<Mistake> {
+pub(super) fn mistake(
+    metric: &Metric,
+    shape: SeriesShape,
+    workload: Option<&Value>,
+    tolerance: Quantity,
+) -> Option<Mistake> {
     let target = metric.policy.target?;
     let (place, written) = metric.written_target()?;
     let has_type = metric.query.is_none();
     let new_target = |kind, amount| Fix::Target { kind, amount, has_type };
-    if let Some(found) = metric.wrong_target() {
+    if let Some(found) = metric.wrong_target(shape) {
         let mistake = Mistake::new(found.kind.into(), &place, found.message).with_fix(match found.remedy {
             Remedy::Query { .. } => Fix::Text(found.remedy.to_string()),
             Remedy::Value => new_target(TargetKind::Value, written.to_string()),
             Remedy::AverageValue => new_target(TargetKind::AverageValue, LOAD.to_owned()),
         });
         return Some(match found.condition {
-            Some(condition) if !metric.is_a_quantile() => mistake.only_if(condition),
+            Some(condition) if !metric.is_a_quantile() => mistake.only_if(condition.to_string()),
             Some(_) | None => mistake,
         });
     }

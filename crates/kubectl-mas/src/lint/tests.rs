@@ -83,7 +83,7 @@ async fn linted(text: &str) -> Vec<String> {
 #[case(
     "sum(kafka_consumergroup_lag)",
     "value",
-    "13 ValueForQueue? only if it is the length of a queue: target: {averageValue: THE_LOAD"
+    "13 ValueForQueue? only if it is the length of a queue (if each pod reports the same queue, also use max in place of sum): target: {averageValue: THE_LOAD"
 )]
 #[case(
     "sum(rate(a_total[5m]))",
@@ -348,7 +348,7 @@ items:
         serverAddress: http://prometheus
 ";
     let expected = [
-        "11 ValueForQueue? only if it is the length of a queue: metricType: AverageValue, with the target value THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE",
+        "11 ValueForQueue? only if it is the length of a queue (if each pod reports the same queue, also use max in place of sum): metricType: AverageValue, with the target value THE_LOAD_THAT_ONE_REPLICA_CAN_SERVE",
         "15 OrVectorZero? only if an empty result can mean lost data: sum(jobs_pending)",
     ];
     assert_eq!(linted(list).await, expected);
@@ -535,4 +535,43 @@ async fn m5_metric_that_a_leave_of_vernemq_raises_is_reported(
     );
     let rules: Vec<Rule> = findings(&text).await.0.iter().map(|it| it.rule).collect();
     assert_eq!(rules, Vec::from_iter(is_reported.then_some(Rule::AbortsLeave)));
+}
+
+/// The first workload lacks a request and sets its replicas. The second is right.
+#[rstest]
+#[case::own_directories(["prod/mas.yaml", "staging/mas.yaml"], ["prod/app.yaml", "staging/app.yaml"], &["prod/app.yaml", "prod/mas.yaml"])]
+#[case::subdirectories(["b/scaling/mas.yaml", "a/scaling/mas.yaml"], ["b/app.yaml", "a/app.yaml"], &["b/app.yaml", "b/scaling/mas.yaml"])]
+#[case::leading_dot(["prod/mas.yaml", "staging/mas.yaml"], ["./prod/app.yaml", "staging/app.yaml"], &["./prod/app.yaml", "prod/mas.yaml"])]
+#[case::overlay(["overlays/prod/mas.yaml", "mas.yaml"], ["overlays/staging/app.yaml", "base/app.yaml"], &[])]
+#[case::ambiguous(["one/mas.yaml", "two/mas.yaml"], ["prod/app.yaml", "staging/app.yaml"], &[])]
+#[tokio::test]
+async fn workload_in_the_nearest_directory_is_the_target(
+    #[case] autoscalers: [&str; 2],
+    #[case] workloads: [&str; 2],
+    #[case] blamed: &[&str],
+) {
+    let workload = |replicas, resources| {
+        let template = format!("{{spec: {{containers: [{{name: app, resources: {resources}}}]}}}}");
+        format!("kind: Deployment\nmetadata: {{name: web}}\nspec: {{{replicas}selector: {{}}, template: {template}}}\n")
+    };
+    let texts = [
+        valid(),
+        valid(),
+        workload("replicas: 2, ", "{}"),
+        workload("", "{requests: {cpu: 1}}"),
+    ];
+    let overlay = (
+        &"overlays/prod/kustomization.yaml",
+        &"resources: [../../base]".to_owned(),
+    );
+    let files = autoscalers.iter().chain(&workloads).zip(&texts).chain([overlay]);
+    let manifests: Vec<_> = files
+        .flat_map(|(file, text)| manifest::parse(file, text, "shop", &mut Vec::new()))
+        .collect();
+    let found = Linter::new(&manifests, None, &[])
+        .findings(&Filter::default())
+        .await
+        .unwrap();
+    let files: Vec<_> = found.iter().map(|it| serde_json::json!(it)["file"].take()).collect();
+    assert_eq!(files, blamed);
 }

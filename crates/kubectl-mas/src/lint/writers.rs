@@ -48,18 +48,22 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
             findings.push((writer, mistake.locate(writer)));
         }
     }
-    let mut first_in_any_mode = BTreeMap::new();
-    for autoscaler in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
-        first_in_any_mode.entry(autoscaler.target()).or_insert(autoscaler);
+    let mut autoscalers: BTreeMap<_, Vec<&Manifest>> = BTreeMap::new();
+    for manifest in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
+        autoscalers.entry(manifest.target()).or_default().push(manifest);
     }
     for workload in manifests.iter().filter(|it| it.applied_replicas().is_some()) {
         let is_zero = workload.applied_replicas() == Some(0.0);
-        let mut writer = first.get(&workload.identity()).copied();
-        if is_zero && writer.is_none() {
-            // Warn a dry run too: KEDA restarts the pods after such an apply, but an active MetricAutoscaler will not.
-            writer = first_in_any_mode.get(&workload.identity()).copied();
-        }
-        let Some(writer) = writer else { continue };
+        // Another directory can have a workload of the same name, with an autoscaler of its own.
+        let is_its_target = |autoscaler: &&Manifest| {
+            bases.is_patch(workload) || bases.target(autoscaler).is_some_and(|it| std::ptr::eq(it, workload))
+        };
+        let own = autoscalers.get(&workload.identity()).into_iter().flatten().copied();
+        // Warn a dry run of 0 replicas too: KEDA restarts the pods after such an apply, but a MetricAutoscaler will not.
+        let own = own.filter(is_its_target).filter(|it| it.acts() || is_zero);
+        let Some(writer) = own.min_by_key(|it| (!it.acts(), it.kind() == KIND)) else {
+            continue;
+        };
         let message = if is_zero {
             ZERO_REPLICAS.to_owned()
         } else {

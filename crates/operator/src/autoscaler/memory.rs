@@ -46,6 +46,8 @@ pub(crate) struct Memory {
     pub cap: Option<Cap>,
     /// The state of each metric that is a latency, by name (R40).
     pub latencies: BTreeMap<String, LatencyState>,
+    /// The metrics that add up queues of the target's pods, as of the last probes.
+    pub own_queues: Vec<String>,
     /// The last read of the target, if it was denied.
     pub denied_read: Denial<()>,
     /// The last write of a replica count, if it was denied.
@@ -100,6 +102,7 @@ impl Memory {
             confirmed: None,
             reverter: None,
             latencies: BTreeMap::new(),
+            own_queues: Vec::new(),
             rollout_since: None,
             denied_read: Denial::default(),
             denied_write: Denial::default(),

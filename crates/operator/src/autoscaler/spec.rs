@@ -11,7 +11,7 @@ use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, SelectPolicy, Target, WhenMissing, WhenNan};
 use autoscaler_promql::mistakes::{
-    LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, advised_range, ignored_rules,
+    LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, SeriesShape, advised_range, ignored_rules,
 };
 use autoscaler_promql::{Pick, PlanError, PlannedQuery, PodLabels, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
@@ -44,6 +44,7 @@ pub(crate) fn effective_mode(snapshot: &Snapshot, most: MaxMode, now: Timestamp)
 
 /// A spec in the form that evaluations use. It is compiled after each edit.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub(crate) struct CompiledSpec {
     /// The input for the core's decision.
     pub policy: Policy,
@@ -70,6 +71,8 @@ pub(crate) struct CompiledSpec {
     pub ignores_owner: bool,
     /// Whether `spec.readyPolicy` is `IgnoreMetrics`.
     pub is_ready_without_metrics: bool,
+    /// Whether the operator may skip the wake check (R25).
+    pub is_trusted_to_wake: bool,
 }
 
 /// The compiled `spec.busyPods`.
@@ -123,7 +126,7 @@ impl Planning {
 #[derive(Debug, Clone)]
 pub(crate) enum CompiledMetric {
     /// A PromQL query.
-    Query(QueryMetric),
+    Query(Box<QueryMetric>),
     /// A metric from one of the Kubernetes metrics APIs.
     Api {
         name: String,
@@ -206,6 +209,7 @@ impl CompiledSpec {
             queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
             is_ready_without_metrics: spec.ready_policy == Some(ReadyPolicy::IgnoreMetrics),
+            is_trusted_to_wake: spec.is_trusted_to_wake(),
             flaws,
             has_likely_mistake: !likely.is_empty(),
             policy,
@@ -255,20 +259,9 @@ impl CompiledSpec {
     pub(crate) fn needs_pods(&self) -> bool {
         // Before scaling to zero, the operator checks that a metric can wake the target. That check must recognize the
         // series of the target's own pods.
-        let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake();
+        let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake;
         let has_query = self.queries().next().is_some();
         checks_waking && has_query || self.busy_pods.is_some() || self.metrics.iter().any(CompiledMetric::is_per_pod)
-    }
-
-    /// Returns whether the operator may skip checking that a metric can wake the target (R25). It may if a metric that
-    /// is not per pod comes from a metrics adapter, or has `dataChecks: Disabled`.
-    pub(crate) fn is_trusted_to_wake(&self) -> bool {
-        let mut totals = self.metrics.iter().filter(|metric| !metric.is_per_pod());
-        totals.any(|metric| match metric {
-            CompiledMetric::Query(metric) => !metric.checks.is_checked,
-            CompiledMetric::Api { .. } => true,
-            CompiledMetric::Unknown { .. } => false,
-        })
     }
 
     /// Returns whether planning a query failed for a transient reason, such as a thread limit. The spec must then be
@@ -293,6 +286,7 @@ fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &
                 target,
                 is_per_pod: metric.checks.per_pod.is_some(),
                 picks_series: metric.query.pick().is_some(),
+                shape: SeriesShape::Unknown,
             };
             let range = advised_range(None, metric.checks.interval);
             vec![used.raw_counter(None, range), used.wrong_target()]
@@ -341,7 +335,7 @@ impl CompiledMetric {
             query.checks.has_lock = query.checks.is_checked && metric.target.is_some() && spec.membership.is_none();
             query.checks.interval = SignedDuration::from_secs(spec.interval_seconds.into());
             query.checks.reports_long_range = spec.membership.is_none() && QueuePart::from_name(&query.name).is_none();
-            return Self::Query(query);
+            return Self::Query(Box::new(query));
         }
         let Some(api) = metric.hpa_sources().next().map(ApiMetric::from) else {
             return Self::Unknown { name };
@@ -357,7 +351,8 @@ impl CompiledMetric {
     /// Returns the name of the metric.
     pub(crate) fn name(&self) -> &str {
         match self {
-            Self::Query(QueryMetric { name, .. }) | Self::Api { name, .. } | Self::Unknown { name } => name,
+            Self::Query(metric) => &metric.name,
+            Self::Api { name, .. } | Self::Unknown { name } => name,
         }
     }
 

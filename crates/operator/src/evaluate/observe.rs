@@ -81,6 +81,8 @@ pub(crate) struct Seen {
     pub history: Option<Box<History>>,
     /// The replicas that turned unready.
     pub readiness_loss: ReadinessLoss,
+    /// The metrics that add up queues of the target's pods, as of the last probes.
+    pub own_queues: Vec<String>,
     /// The metric sources that the queries are sent to.
     pub sources: ResolvedSources,
     /// The observed target.
@@ -301,6 +303,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         pods,
         history: needs_history.then(|| Box::new(memory.history.clone())),
         readiness_loss: memory.readiness_loss.clone(),
+        own_queues: memory.own_queues.clone(),
         sources: memory.sources.clone(),
         tool_ownership: tool_ownership(input, &target),
         target,

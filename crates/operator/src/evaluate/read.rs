@@ -68,7 +68,7 @@ async fn read_metrics(context: &Context, seen: &Seen) -> (Vec<MetricReading>, De
         .queries()
         .filter(|it| it.query.plan().is_ok_and(|plan| plan.has_constant));
     details.with_constant = with_constant.map(|metric| metric.name.clone()).collect();
-    details.would_wake = spec.is_trusted_to_wake().then_some(true);
+    details.would_wake = spec.is_trusted_to_wake.then_some(true);
     (readings, details)
 }
 

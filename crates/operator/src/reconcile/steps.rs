@@ -120,6 +120,7 @@ pub(super) async fn check_data(
     if decided.needs_probe() {
         let probe = Box::pin(probe_metrics(context, decided));
         let seen = wait_for(context, autoscaler, stop, probe).await?;
+        autoscaler.memory.own_queues.clone_from(&seen.own_queues);
         decided = Decided::new(seen, autoscaler);
     }
     Some(decided)

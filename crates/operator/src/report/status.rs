@@ -217,7 +217,9 @@ fn with_notes(text: &str, decided: &Decided) -> String {
     let zero = applied_zero(decided);
     let fight = decided.fight.as_ref().map(|(_, message)| message);
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
-    let notes = other_writer.into_iter().chain(notes).map(String::as_str);
+    let mut queues = decided.seen.own_queues.iter();
+    let copies = queues.find_map(|metric| explain::copies_of_a_queue(&decided.decision, metric));
+    let notes = copies.iter().chain(other_writer).chain(notes).map(String::as_str);
     let parts: Vec<&str> = flaws.iter().map(String::as_str).chain([text]).chain(notes).collect();
     parts.join("; ")
 }

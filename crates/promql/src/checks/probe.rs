@@ -27,7 +27,7 @@ mod up;
 pub(crate) use interval::scrape_intervals;
 use namesakes::NAMESAKES;
 pub(crate) use namesakes::Namesakes;
-pub(crate) use pods::{OwnPods, matchers, per_pod_matchers};
+pub(crate) use pods::{OwnPods, per_pod_matchers};
 use rows::{ROW, SAMPLES, malformed};
 pub(crate) use rows::{Row, Rows, row};
 pub(crate) use up::{JOBS, Jobs};

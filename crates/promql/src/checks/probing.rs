@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use super::jobs::{current_jobs_text, job_names, other_jobs_text};
-use super::probe::{Jobs, Namesakes, OwnPods, Probe, Row, Rows, matchers, per_pod_matchers, short_list_matcher};
+use super::probe::{Jobs, Namesakes, OwnPods, Probe, Row, Rows, per_pod_matchers, short_list_matcher};
 use super::{Checked, HISTORY, KnownPods, ProbeContext, Store, Supplier};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
@@ -465,7 +465,7 @@ impl Store for Probes<'_> {
 impl Scope {
     /// Returns the same series for a probe whose text is specific to the target, and so cannot be shared.
     fn unshared(&self) -> Self {
-        let picked = self.group.as_ref().map(matchers).unwrap_or_default();
+        let picked = self.group.as_ref().map(Pick::matchers).unwrap_or_default();
         Self {
             leaf: self.leaf.within(&picked),
             group: None,

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::HISTORY;
 use super::facts::ScrapeTarget;
-use super::probe::{Probe, Row, Rows, matchers, row, scrape_intervals};
+use super::probe::{Probe, Row, Rows, row, scrape_intervals};
 use super::ranges::short_range;
 use super::supplier::{KnownPods, MAX_SERIES, Supplier};
 use crate::observer::RequestKind;
@@ -20,7 +20,7 @@ use crate::plan::{Leaf, PlanError, PlannedQuery};
 use crate::pod_names::PodNames;
 use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
-use crate::response::Answer;
+use crate::response::{Answer, Pick};
 pub use ended::ENDS_WITHIN;
 
 /// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
@@ -77,7 +77,7 @@ impl Prometheus {
         };
         // If the metric has a `series` field, check only the series that it selects. Those of other services do not
         // show this target's work.
-        let picked = Probe::group(query).as_ref().map(matchers).unwrap_or_default();
+        let picked = Probe::group(query).as_ref().map(Pick::matchers).unwrap_or_default();
         let origins = try_join_all(leaves.iter().map(|leaf| check.origin(leaf.within(&picked)))).await;
         let origins =
             origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;

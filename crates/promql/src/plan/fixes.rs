@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use promql_parser::label::{MatchOp, Matcher};
 use promql_parser::parser::value::ValueType;
-use promql_parser::parser::{BinaryExpr, Call, Expr, MatrixSelector, NumberLiteral, ParenExpr, parse};
+use promql_parser::parser::{AggregateExpr, BinaryExpr, Call, Expr, MatrixSelector, NumberLiteral, ParenExpr, parse};
 use promql_parser::util::display_duration;
 
 use super::counter::{counter, raw_metric};
@@ -24,8 +24,10 @@ pub enum Fix<'a> {
     Total,
     /// Replaces the mean or the maximum of the pods' ratios with their sum.
     SumOfRatios,
-    /// Excludes from every selector the series that have this label with this value.
-    Without(&'a str, &'a str),
+    /// Adds `reporter="destination"` to the selectors of this metric. Istio reports each request at both ends.
+    Destination(&'a str),
+    /// Merges, before each sum, the series that differ only in these labels.
+    Merge(&'a [String]),
     /// Adds `container!=""` to cAdvisor's selectors. cAdvisor also exports each pod's total, which doubles a sum.
     Containers,
     /// Removes `or vector(0)`.
@@ -55,11 +57,19 @@ pub(super) fn apply(text: &str, fixes: &[Fix<'_>]) -> Option<String> {
             }
             Fix::Total => after = total(&after).unwrap_or(after),
             Fix::SumOfRatios => sum_ratios(&mut after),
-            Fix::Without(label, value) => visit(&mut after, |part| {
-                if let Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) = part {
-                    vs.matchers.matchers.push(Matcher::new(MatchOp::NotEqual, label, value));
+            Fix::Destination(name) => visit(&mut after, |part| {
+                if let Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) = part
+                    && vs.name.as_deref() == Some(name)
+                {
+                    vs.matchers
+                        .matchers
+                        .push(Matcher::new(MatchOp::Equal, "reporter", "destination"));
                 }
             }),
+            Fix::Merge(labels) => {
+                let merge = parse(&format!("max without ({}) (copies)", labels.join(", "))).ok()?;
+                visit(&mut after, |part| merge_before_sum(part, &merge));
+            }
             Fix::Containers => visit(&mut after, |part| select_containers(part, &query)),
             Fix::Zero => drop_zeros(&mut after),
         }
@@ -102,6 +112,17 @@ fn take_rates(part: &mut Expr, name: &str, range: Duration) {
         for inner in parts(part) {
             take_rates(inner, name, range);
         }
+    }
+}
+
+/// Wraps the operand of the innermost sum in the aggregation `merge`.
+fn merge_before_sum(part: &mut Expr, merge: &Expr) {
+    if let (Expr::Aggregate(sum), Expr::Aggregate(merge)) = (part, merge)
+        && sum.op.to_string() == "sum"
+        && !matches!(*sum.expr, Expr::Aggregate(_))
+    {
+        let expr = sum.expr.clone();
+        *sum.expr = Expr::Aggregate(AggregateExpr { expr, ..merge.clone() });
     }
 }
 
@@ -175,6 +196,12 @@ mod tests {
                 Some("sum(rate(a_total[2m])) + sum(rate(b_total[2m]))"),
             ),
             (Fix::Zero, "(sum(a) or vector(0)) / sum(b)", None),
+            (
+                Fix::Merge(&["job".to_owned()]),
+                "sum(sum by (pod) (rate(a[2m])))",
+                Some("sum(sum by (pod) (max without (job) (rate(a[2m]))))"),
+            ),
+            (Fix::Merge(&["job".to_owned()]), "sum(max by (pod) (a))", None),
             (
                 Fix::Rate(LONG),
                 "sum(a_total{b=\"c\"} offset 1m) / 60",

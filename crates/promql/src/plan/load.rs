@@ -2,6 +2,7 @@
 
 use promql_parser::parser::{AggregateExpr, BinaryExpr, Expr, LabelModifier, MatrixSelector, ParenExpr, SubqueryExpr};
 
+use super::rewrite::parts;
 use crate::metric_names::{CONCURRENCY, QUEUES, has_word, is_duration, is_ratio, is_recorded_rate};
 
 /// The functions whose result grows in proportion to their argument, apart from rounding.
@@ -98,6 +99,8 @@ fn combined(binary: &BinaryExpr) -> Option<(Aggregation, Measure)> {
     match op.to_string().as_str() {
         "*" | "+" | "/" if is_constant(rhs) => load(lhs),
         "*" | "+" if is_constant(lhs) => load(rhs),
+        "*" if is_switch(rhs) => load(lhs),
+        "*" if is_switch(lhs) => load(rhs),
         "*" if is_join => load(lhs).filter(|(aggregation, _)| *aggregation == Aggregation::Series),
         "+" => load(lhs).filter(|left| load(rhs) == Some(*left)),
         "/" => match load(lhs)? {
@@ -109,6 +112,38 @@ fn combined(binary: &BinaryExpr) -> Option<(Aggregation, Measure)> {
         _ if op.is_set_operator() || op.is_comparison_operator() && !binary.return_bool() => load(lhs),
         _ => None,
     }
+}
+
+/// Returns whether an expression is 0 or 1, so that a product with it only switches the other factor on.
+fn is_switch(part: &Expr) -> bool {
+    match part {
+        Expr::Paren(inner) => is_switch(&inner.expr),
+        Expr::Binary(binary) => binary.return_bool(),
+        Expr::Call(call) if call.func.name == "clamp_max" => {
+            call.args.args.last().is_some_and(|it| it.to_string() == "1")
+        }
+        Expr::Call(call) => call.func.name == "sgn",
+        _ => false,
+    }
+}
+
+/// Returns the names of the metrics whose values make up the result. It leaves out those that only filter or switch it.
+pub(super) fn measured(part: &mut Expr) -> Vec<String> {
+    match part {
+        Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
+            vec![vs.name.clone().unwrap_or_default()]
+        }
+        _ if is_switch(part) => Vec::new(),
+        Expr::Binary(binary) if ["and", "unless"].contains(&binary.op.to_string().as_str()) => {
+            measured(&mut binary.lhs)
+        }
+        _ => parts(part).into_iter().flat_map(measured).collect(),
+    }
+}
+
+/// Returns whether an expression divides by a number of pods.
+pub(super) fn divides_by_pods(part: &Expr) -> bool {
+    matches!(part, Expr::Binary(binary) if binary.op.to_string() == "/" && counts_pods(&binary.rhs))
 }
 
 pub(super) fn is_constant(part: &Expr) -> bool {

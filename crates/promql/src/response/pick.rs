@@ -8,10 +8,19 @@ use std::sync::{Arc, Mutex, PoisonError};
 use autoscaler_core::{Failure, FailureClass};
 
 use super::{Answer, Series, Value};
+use crate::quoting::{label, quoted};
 
 /// The label values that select a series from a result. As in PromQL, an empty value matches an absent label.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Pick(pub BTreeMap<String, String>);
+
+impl Pick {
+    /// Returns the matchers that select the series with these label values.
+    pub fn matchers(&self) -> Vec<String> {
+        let matcher = |(name, value): (&String, &String)| format!("{}={}", label(name), quoted(value));
+        self.0.iter().map(matcher).collect()
+    }
+}
 
 /// A shared response, with one index for each set of label names by which autoscalers select their series.
 #[derive(Debug)]

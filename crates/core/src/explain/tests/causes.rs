@@ -105,6 +105,7 @@ fn each_data_check_has_its_own_message() {
             target: r#"{job="kubelet", instance="node-a:10250"}"#.to_owned(),
             count,
         },
+        Cause::UnsampledPods { count },
         Cause::EndedWithLastPod { selector: selector() },
         Cause::FadingRates {
             selector: selector(),

@@ -23,31 +23,33 @@ pub(crate) async fn probe_metrics(context: &Context, decided: Decided) -> Box<Se
     let probes = metrics.map(|(metric, read)| probe(seen, decision, metric, read, timeout));
     let (results, (would_wake, mut findings)) =
         join(join_all(probes), would_wake(seen, decision, timeout.deadline)).await;
-    let (readings, found): (_, Vec<Vec<Finding>>) = results.into_iter().unzip();
+    let (readings, found, own_queues): (_, Vec<Vec<Finding>>, Vec<Option<String>>) = results.into_iter().collect();
     // Both checks can find that a query has had no series.
     findings.retain(|finding| !found.iter().flatten().any(|other| other == finding));
     findings.extend(found.into_iter().flatten());
     let mut seen = decided.seen;
     seen.observation.readings = readings;
+    seen.own_queues = own_queues.into_iter().flatten().collect();
     seen.details.findings.extend(findings);
     seen.details.would_wake = seen.details.would_wake.or(would_wake);
     seen
 }
 
+/// Returns the probed reading, its findings, and the metric's name if it adds up queues of the target's pods.
 async fn probe(
     seen: &Seen,
     decision: &Decision,
     metric: &CompiledMetric,
     read: &MetricReading,
     timeout: QueryDeadline,
-) -> (MetricReading, Vec<Finding>) {
+) -> (MetricReading, Vec<Finding>, Option<String>) {
     let query = if read.reading.is_unprobed() {
         metric.as_query()
     } else {
         None
     };
     let Some((metric, Ok(prometheus))) = query.map(|metric| (metric, seen.sources.client(&metric.source))) else {
-        return (read.clone(), Vec::new());
+        return (read.clone(), Vec::new(), None);
     };
     let samples = read.pods.iter().flatten();
     let result = QueryResult {
@@ -75,7 +77,9 @@ async fn probe(
         let never_seen = Box::pin(prometheus.never_seen(&metric.query, timeout.deadline)).await;
         checked.causes.extend(never_seen);
     }
-    to_reading(seen, metric, checked)
+    let own_queue = checked.sums_own_queues.then(|| metric.name.clone());
+    let (reading, findings) = to_reading(seen, metric, checked);
+    (reading, findings, own_queue)
 }
 
 /// Converts the checked result of a query to the types that a decision takes.
@@ -119,7 +123,7 @@ async fn would_wake(seen: &Seen, decision: &Decision, deadline: Instant) -> (Opt
         .idle_since
         .map(|since| decision.at.duration_since(since));
     let is_due = idle_for.zip(seen.spec.policy.bounds.sleeps_after());
-    if is_due.is_none_or(|(idle_for, after)| idle_for < after.duration()) || seen.spec.is_trusted_to_wake() {
+    if is_due.is_none_or(|(idle_for, after)| idle_for < after.duration()) || seen.spec.is_trusted_to_wake {
         return (None, Vec::new());
     }
     let totals: Vec<_> = seen.spec.queries().filter(|it| it.may_wake()).collect();
@@ -145,17 +149,10 @@ async fn wake_check(seen: &Seen, metric: &QueryMetric, deadline: Instant) -> Res
         .await
 }
 
-/// Returns the pattern that the names of the target's pods follow. Returns `None` if the target's kind has no known
-/// pattern, or if the pods of another workload could match it.
+/// Returns the pattern that the names of the target's pods follow, if there is one.
 pub(super) fn name_pattern(seen: &Seen) -> Option<PodNames> {
-    let name = &seen.reference.name;
-    match seen.shape_of_pods() {
-        Shape::Deployment | Shape::ReplicaSet if PodNames::may_be_shared(name) => None,
-        Shape::Deployment => Some(PodNames::for_deployment(name)),
-        Shape::StatefulSet => Some(PodNames::for_stateful_set(name)),
-        Shape::ReplicaSet => Some(PodNames::for_replica_set(name)),
-        Shape::Custom => None,
-    }
+    let reference = &seen.reference;
+    PodNames::for_workload(reference.group_version().0, &reference.kind, &reference.name)
 }
 
 /// Returns the pods of a blue-green Argo Rollout's active ReplicaSet, which the selector of its scale names.

@@ -9,7 +9,7 @@ use crate::checks::ProbeContext;
 use crate::checks::supplier::POD_LABELS;
 use crate::pod_names::PodNames;
 use crate::quoting::{escaped, label, quoted};
-use crate::response::{Pick, PodLabels};
+use crate::response::PodLabels;
 
 /// A filter for the series of the target's pods, by a pod label and a namespace label.
 #[derive(Debug)]
@@ -84,12 +84,4 @@ pub(crate) fn per_pod_matchers(context: &ProbeContext) -> Vec<Vec<String>> {
     let names = context.pod_names.as_ref();
     let pods = names.map(|names| vec![namespace.clone(), names.matcher(&labels.pod, "=~")]);
     pods.into_iter().chain([vec![namespace]]).collect()
-}
-
-/// Returns the matchers that select the series with these label values.
-pub(crate) fn matchers(Pick(labels): &Pick) -> Vec<String> {
-    labels
-        .iter()
-        .map(|(name, value)| format!("{}={}", label(name), quoted(value)))
-        .collect()
 }

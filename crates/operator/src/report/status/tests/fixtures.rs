@@ -93,6 +93,7 @@ pub(super) fn decided_at<const N: usize>(
     let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
     let namespace = "default".to_owned();
     let seen = Seen {
+        own_queues: Vec::new(),
         missing_forecasts: Vec::new(),
         cap_reading: None,
         conflict: None,
