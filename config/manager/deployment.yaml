@@ -61,7 +61,7 @@ spec:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
-        # The limits are enough for 10,000 simple autoscalers; see docs/guide/operate.md.
+        # docs/guide/operate.md, "Resources and logs", says how many autoscalers fit into these limits.
         resources:
           requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi}
           limits: {cpu: "1", memory: 384Mi, ephemeral-storage: 512Mi}
