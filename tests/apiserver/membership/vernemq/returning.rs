@@ -1,7 +1,5 @@
 //! What happens on real brokers around a leave: the load returns, a gate is closed, or the leave causes load itself.
 
-#![expect(clippy::print_stdout, reason = "the figures are for the guide")]
-
 use std::time::Instant;
 
 use autoscaler_api::conditions::reason;
