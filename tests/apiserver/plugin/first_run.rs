@@ -204,6 +204,7 @@ async fn r45_replay_of_a_mistaken_query_suggests_only_the_query_that_is_healthy(
             .unwrap()
             .split_once("and query ")
             .unwrap();
+        let corrected = corrected.split(';').next().unwrap();
         let outcome = replayed(&prometheus, &on_requests(corrected, RIGHT_TARGET), &["--since=7h"])
             .await
             .unwrap();
