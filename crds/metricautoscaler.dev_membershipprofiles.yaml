@@ -96,8 +96,8 @@ spec:
                                     - name
                                     type: object
                                   maxItems: 16
-                                  minItems: 1
                                   type: array
+                                  nullable: true
                               required:
                               - path
                               type: object
@@ -105,6 +105,7 @@ spec:
                           - expr
                           - http
                           type: object
+                          nullable: true
                         http:
                           description: The HTTP request to send.
                           properties:
@@ -145,8 +146,8 @@ spec:
                                 - name
                                 type: object
                               maxItems: 16
-                              minItems: 1
                               type: array
+                              nullable: true
                           required:
                           - path
                           type: object
@@ -240,11 +241,12 @@ spec:
                                 - name
                                 type: object
                               maxItems: 16
-                              minItems: 1
                               type: array
+                              nullable: true
                           required:
                           - path
                           type: object
+                          nullable: true
                         of:
                           description: |-
                             Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -342,8 +344,8 @@ spec:
                                         - name
                                         type: object
                                       maxItems: 16
-                                      minItems: 1
                                       type: array
+                                      nullable: true
                                   required:
                                   - path
                                   type: object
@@ -351,6 +353,7 @@ spec:
                               - expr
                               - http
                               type: object
+                              nullable: true
                             http:
                               description: The HTTP request to send.
                               properties:
@@ -391,8 +394,8 @@ spec:
                                     - name
                                     type: object
                                   maxItems: 16
-                                  minItems: 1
                                   type: array
+                                  nullable: true
                               required:
                               - path
                               type: object
@@ -485,11 +488,12 @@ spec:
                                     - name
                                     type: object
                                   maxItems: 16
-                                  minItems: 1
                                   type: array
+                                  nullable: true
                               required:
                               - path
                               type: object
+                              nullable: true
                             of:
                               description: |-
                                 Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -524,6 +528,7 @@ spec:
                       - act
                       - residue
                       type: object
+                      nullable: true
                   required:
                   - act
                   - doneWhen
@@ -533,8 +538,8 @@ spec:
                   - message: "a step that commits cannot be undone: set either undo or commits, not both"
                     rule: "!(has(self.commits) && self.commits && has(self.undo))"
                 maxItems: 8
-                minItems: 1
                 type: array
+                nullable: true
               drained:
                 description: >-
                   The query that proves that the member has left the cluster. The operator sends
@@ -589,11 +594,12 @@ spec:
                           - name
                           type: object
                         maxItems: 16
-                        minItems: 1
                         type: array
+                        nullable: true
                     required:
                     - path
                     type: object
+                    nullable: true
                   of:
                     description: |-
                       Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -677,8 +683,8 @@ spec:
                               - name
                               type: object
                             maxItems: 16
-                            minItems: 1
                             type: array
+                            nullable: true
                         required:
                         - path
                         type: object
@@ -686,6 +692,7 @@ spec:
                     - expr
                     - http
                     type: object
+                    nullable: true
                   http:
                     description: The HTTP request to send.
                     properties:
@@ -726,8 +733,8 @@ spec:
                           - name
                           type: object
                         maxItems: 16
-                        minItems: 1
                         type: array
+                        nullable: true
                     required:
                     - path
                     type: object
@@ -761,6 +768,7 @@ spec:
                 - http
                 - to
                 type: object
+                nullable: true
               gates:
                 description: "Additional conditions that must be true before a member leaves. Default: none. The operator always checks that all pods are Ready, all members agree and are healthy, a quorum remains, no rollout is in progress, and the PodDisruptionBudgets allow a disruption."
                 items:
@@ -818,11 +826,12 @@ spec:
                                 - name
                                 type: object
                               maxItems: 16
-                              minItems: 1
                               type: array
+                              nullable: true
                           required:
                           - path
                           type: object
+                          nullable: true
                         of:
                           description: |-
                             Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -877,8 +886,8 @@ spec:
                   - name
                   type: object
                 maxItems: 8
-                minItems: 1
                 type: array
+                nullable: true
               member:
                 description: The name of a member, and how the operator reaches it.
                 properties:
@@ -920,6 +929,7 @@ spec:
                     - header
                     - name
                     type: object
+                    nullable: true
                   name:
                     description: |-
                       The name of a member in the cluster. It is a template with the variables pod, ordinal, target, namespace, service (the serviceName of the StatefulSet) and domain (the DNS domain of the Kubernetes cluster).
@@ -957,6 +967,7 @@ spec:
                     required:
                     - name
                     type: object
+                    nullable: true
                 required:
                 - name
                 - port
@@ -1017,11 +1028,12 @@ spec:
                               - name
                               type: object
                             maxItems: 16
-                            minItems: 1
                             type: array
+                            nullable: true
                         required:
                         - path
                         type: object
+                        nullable: true
                       of:
                         description: |-
                           Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -1105,11 +1117,12 @@ spec:
                               - name
                               type: object
                             maxItems: 16
-                            minItems: 1
                             type: array
+                            nullable: true
                         required:
                         - path
                         type: object
+                        nullable: true
                       of:
                         description: |-
                           Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -1195,11 +1208,12 @@ spec:
                           - name
                           type: object
                         maxItems: 16
-                        minItems: 1
                         type: array
+                        nullable: true
                     required:
                     - path
                     type: object
+                    nullable: true
                   of:
                     description: |-
                       Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -1230,6 +1244,7 @@ spec:
                   rule: "!has(self.http) || !has(self.promql)"
                 - message: "a promql query goes to Prometheus, not to members: remove `of`"
                   rule: "!has(self.of) || !has(self.promql)"
+                nullable: true
               quorum:
                 description: |-
                   How many members must remain. Default Majority.
@@ -1263,14 +1278,15 @@ spec:
                       minimum: 1
                       type: integer
                     maxItems: 32
-                    minItems: 1
                     type: array
+                    nullable: true
                 required:
                 - allowed
                 type: object
                 x-kubernetes-validations:
                 - message: set list if and only if allowed is List
-                  rule: (self.allowed == 'List') == has(self.list)
+                  rule: (self.allowed == 'List') == (has(self.list) && size(self.list) > 0)
+                nullable: true
               subject:
                 description: "The queries for the state of a member that is leaving or joining. Default: none. Without them, the operator considers a member free of clients only once it has stopped."
                 properties:
@@ -1328,11 +1344,12 @@ spec:
                               - name
                               type: object
                             maxItems: 16
-                            minItems: 1
                             type: array
+                            nullable: true
                         required:
                         - path
                         type: object
+                        nullable: true
                       of:
                         description: |-
                           Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -1363,6 +1380,7 @@ spec:
                       rule: "!has(self.http) || !has(self.promql)"
                     - message: "a promql query goes to Prometheus, not to members: remove `of`"
                       rule: "!has(self.of) || !has(self.promql)"
+                    nullable: true
                   leaving:
                     description: "The queries that show whether a commit (a step that cannot be undone) has begun to take effect on the member. The member counts as leaving if any result is true, and as not leaving if all are false. Without this field, the operator always assumes that a commit may have taken effect. Required if a step has commits: true and is not repeatable."
                     items:
@@ -1415,11 +1433,12 @@ spec:
                                 - name
                                 type: object
                               maxItems: 16
-                              minItems: 1
                               type: array
+                              nullable: true
                           required:
                           - path
                           type: object
+                          nullable: true
                         of:
                           description: |-
                             Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
@@ -1451,8 +1470,8 @@ spec:
                       - message: "a promql query goes to Prometheus, not to members: remove `of`"
                         rule: "!has(self.of) || !has(self.promql)"
                     maxItems: 8
-                    minItems: 1
                     type: array
+                    nullable: true
                   mayStayReady:
                     description: >-
                       Whether the operator may remove the pod of an idle member although the pod is
@@ -1460,6 +1479,7 @@ spec:
                       clients lose nothing when it stops. It requires the `idle` field. Default false.
                     type: boolean
                 type: object
+                nullable: true
               times:
                 description: The timeouts and delays of membership operations.
                 properties:
@@ -1499,6 +1519,7 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
+                nullable: true
               rebalance:
                 description: "The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none."
                 type: object
@@ -1569,7 +1590,7 @@ spec:
                                   type: string
                                   maxLength: 1024
                             maxItems: 16
-                            minItems: 1
+                            nullable: true
                   connections:
                     description: >-
                       The query for a member's number of client connections. It returns a list of
@@ -1630,7 +1651,7 @@ spec:
                                   type: string
                                   maxLength: 1024
                             maxItems: 16
-                            minItems: 1
+                            nullable: true
                   disconnect:
                     description: >-
                       The request that closes one client's connection, and keeps its session. The
@@ -1677,7 +1698,7 @@ spec:
                               type: string
                               maxLength: 1024
                         maxItems: 16
-                        minItems: 1
+                        nullable: true
                   fallbackClients:
                     description: "The query that is used if `clients` returns no ID, for versions of the application that lack the filter of that query. Default: none."
                     type: object
@@ -1736,7 +1757,9 @@ spec:
                                   type: string
                                   maxLength: 1024
                             maxItems: 16
-                            minItems: 1
+                            nullable: true
+                    nullable: true
+                nullable: true
               moveClients:
                 description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if clients remain. Default: no such step."
                 type: object
@@ -1769,6 +1792,7 @@ spec:
                           maxLength: 1024
                           minLength: 1
                         maxItems: 16
+                        nullable: true
                       ports:
                         description: "The names or numbers of the container ports that close, as strings. A number also matches in an exec command. Default: none."
                         type: array
@@ -1777,16 +1801,19 @@ spec:
                           maxLength: 15
                           minLength: 1
                         maxItems: 16
+                        nullable: true
                       safePath:
                         description: "An HTTP path that keeps succeeding, which the warning suggests. Default: none."
                         type: string
                         maxLength: 1024
                         minLength: 1
+                    nullable: true
                   waitSeconds:
                     description: "The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer than a client takes to reconnect."
                     type: integer
                     maximum: 240
                     minimum: 1
+                nullable: true
             required:
             - drained
             - member

@@ -1,6 +1,7 @@
 //! Schema and CEL validation: which objects the API server accepts, and which errors it returns for the others.
 
 mod behavior;
+mod empty;
 mod fields;
 mod kubectl;
 mod profiles;

@@ -50,6 +50,7 @@ pub struct MetricAutoscalerSpec {
     /// The metrics to scale on. If empty, the autoscaler aims at 80 percent CPU utilization, like a
     /// `HorizontalPodAutoscaler`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     pub metrics: Vec<Metric>,
     /// Limits on how fast the replica count may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -74,13 +74,15 @@ pub struct MembershipProfileSpec {
     /// all pods are Ready, all members agree and are healthy, a quorum remains, no rollout is in progress, and the
     /// PodDisruptionBudgets allow a disruption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<ProfileGate>", length(min = 1, max = MAX_STEPS))]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(with = "Vec<ProfileGate>", length(max = MAX_STEPS))]
     pub gates: Option<Vec<ProfileGate>>,
 
     /// The steps that make a member leave, in this order. Default: none. Without steps, the operator only waits until
     /// the `drained` query returns true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<ProfileStep>", length(min = 1, max = MAX_STEPS))]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(with = "Vec<ProfileStep>", length(max = MAX_STEPS))]
     pub drain: Option<Vec<ProfileStep>>,
 
     /// The query that proves that the member has left the cluster. The operator sends it to every other member, and all
@@ -251,7 +253,8 @@ pub struct SubjectQuestions {
     /// operator always assumes that a commit may have taken effect. Required if a step has commits: true and is not
     /// repeatable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<Question>", length(min = 1, max = MAX_STEPS))]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(with = "Vec<Question>", length(max = MAX_STEPS))]
     pub leaving: Option<Vec<Question>>,
 
     /// Whether the operator may remove the pod of an idle member although the pod is Ready. Set it to true only if the

@@ -1,7 +1,9 @@
 //! Generates the CRDs as they are installed: the output of kube's derive macro, with these changes.
 //!
-//! - Optional fields are not `nullable`, and enums do not contain `null`. The API server then prunes an explicit null
+//! - Optional scalars are not `nullable`, and enums do not contain `null`. The API server then prunes an explicit null
 //!   and applies the default, as it does for built-in kinds.
+//! - The optional objects and lists of a spec are `nullable`. Server-side apply does not prune a null, and turns an
+//!   object into null when it removes its last field.
 //! - Integer bounds have no decimal point, and a bounded integer has no `format`. Otherwise the API server reports
 //!   "Checked value must be of type integer with format int32" instead of the bound.
 //! - List items have no description, because `kubectl explain` would append it to the list's description.
@@ -23,8 +25,7 @@ pub fn custom_resource_definition() -> Value {
     let mut stored = definition["spec"]["versions"][0].take();
     let newer = v1beta1::crd::v1beta1_version(&mut stored);
     definition["spec"]["versions"] = Value::Array(vec![stored, newer]);
-    normalize(&mut definition);
-    definition
+    finish(definition)
 }
 
 /// Returns the [`MembershipProfile`] CRD exactly as it is in `crds/`.
@@ -32,8 +33,38 @@ pub fn profile_definition() -> Value {
     let mut definition = definition::<MembershipProfile>();
     let schema = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
     v1beta1::crd::set_fields::<ProfileSpec>(&mut schema["properties"]["spec"]);
+    finish(definition)
+}
+
+fn finish(mut definition: Value) -> Value {
     normalize(&mut definition);
+    for version in definition["spec"]["versions"].as_array_mut().into_iter().flatten() {
+        allow_null(&mut version["schema"]["openAPIV3Schema"]["properties"]["spec"]);
+    }
     definition
+}
+
+/// Makes each optional object and list below `schema` nullable.
+fn allow_null(schema: &mut Value) {
+    if let Some(items) = schema.get_mut("items") {
+        allow_null(items);
+    }
+    let required = schema["required"].as_array().cloned().unwrap_or_default();
+    let Some(Value::Object(fields)) = schema.get_mut("properties") else {
+        return;
+    };
+    for (name, field) in fields {
+        let is_optional = !required.iter().any(|it| it == name);
+        if is_optional && (field["type"] == "object" || field["type"] == "array") && !is_switch(name, field) {
+            field["nullable"] = Value::Bool(true);
+        }
+        allow_null(field);
+    }
+}
+
+/// Returns whether `{}` turns a feature on. If such a field were nullable, a change to `{}` would silently turn it off.
+fn is_switch(name: &str, field: &Value) -> bool {
+    ["perPod", "rebalance"].contains(&name) && field["required"].is_null()
 }
 
 fn definition<Kind: CustomResourceExt>() -> Value {

@@ -69,7 +69,8 @@ pub struct HttpRequest {
 
     /// The URL query parameters. They are sent in this order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<QueryPart>", length(min = 1, max = MAX_QUERY_PARTS))]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(with = "Vec<QueryPart>", length(max = MAX_QUERY_PARTS))]
     pub query: Option<Vec<QueryPart>>,
 
     /// A template for the JSON body. Default: none.

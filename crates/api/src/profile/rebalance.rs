@@ -66,11 +66,13 @@ pub struct MoveClients {
 pub struct FailingProbes {
     /// The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = 16), inner(length(min = 1, max = MAX_TEMPLATE)))]
     pub paths: Vec<String>,
     /// The names or numbers of the container ports that close, as strings. A number also matches in an exec command.
     /// Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = 16), inner(length(min = 1, max = 15)))]
     pub ports: Vec<String>,
     /// An HTTP path that keeps succeeding, which the warning suggests. Default: none.

@@ -14,14 +14,15 @@ use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 /// The allowed member counts of a cluster.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("(self.allowed == 'List') == has(self.list)").message("set list if and only if allowed is List"))]
+#[x_kube(validation = Rule::new("(self.allowed == 'List') == (has(self.list) && size(self.list) > 0)").message("set list if and only if allowed is List"))]
 pub struct SizeRule {
     /// Which member counts are allowed: Any, Odd, or List. List allows only the counts in the `list` field.
     pub allowed: AllowedSizes,
 
     /// The allowed member counts, in ascending order. Set this field only if `allowed` is List.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<Size>", length(min = 1, max = MAX_ALLOWED_SIZES))]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(with = "Vec<Size>", length(max = MAX_ALLOWED_SIZES))]
     pub list: Option<Vec<i32>>,
 }
 

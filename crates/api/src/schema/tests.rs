@@ -29,10 +29,13 @@ fn walk(path: &str, schema: &Value, visit: &mut impl FnMut(&str, &Value)) {
 }
 
 #[test]
-fn schema_has_no_nullable_fields_and_no_null_enum_values() {
+fn schema_has_no_nullable_scalars_or_status_fields_and_no_null_enum_values() {
     for schema in schemas() {
         walk("", &schema, &mut |path, field| {
-            assert_eq!(field.get("nullable"), None, "{path}");
+            let is_container = field["type"] == "object" || field["type"] == "array";
+            if !(is_container && path.starts_with(".spec.")) {
+                assert_eq!(field.get("nullable"), None, "{path}");
+            }
             let values = field["enum"].as_array().cloned().unwrap_or_default();
             assert!(!values.contains(&Value::Null), "{path}");
         });

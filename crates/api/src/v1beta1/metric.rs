@@ -175,7 +175,7 @@ pub(crate) const SERIES_OR_PER_POD: &str =
 
 /// A PromQL query, the source to send it to, and the series of the result to read.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[x_kube(validation = Rule::new("!has(self.series) || !has(self.perPod)").message(SERIES_OR_PER_POD))]
+#[x_kube(validation = Rule::new("!has(self.series) || size(self.series) == 0 || !has(self.perPod)").message(SERIES_OR_PER_POD))]
 pub struct PrometheusMetric {
     /// The fields that `v1alpha1` has too.
     #[serde(flatten)]
@@ -195,6 +195,7 @@ pub struct PrometheusMetric {
     ///
     /// Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(schema_with = "labels")]
     pub series: Option<BTreeMap<String, String>>,
 }
@@ -202,7 +203,6 @@ pub struct PrometheusMetric {
 fn labels(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
-        "minProperties": 1,
         "maxProperties": MAX_SELECTOR_ENTRIES,
         "additionalProperties": {"type": "string", "maxLength": MAX_LABEL_VALUE},
     })

@@ -33,6 +33,7 @@ pub struct Schedule {
     /// The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month
     /// without a 31st has no period for that day. At most 32 entries. Default: every day.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = 32), inner(length(max = MAX_TIME)))]
     pub days: Vec<String>,
 
@@ -47,6 +48,7 @@ pub struct Schedule {
 
     /// The dates on which no period starts, such as "2027-01-01". At most 64.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = MAX_EXCEPTIONS), inner(length(max = MAX_TIME)))]
     pub except: Vec<String>,
 }

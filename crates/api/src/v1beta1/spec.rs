@@ -72,6 +72,7 @@ pub struct Spec {
     /// Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query:
     /// 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = MAX_METRICS), extend("x-kubernetes-list-type" = "atomic"))]
     #[schemars(extend("x-kubernetes-validations" = [{
         "rule": "self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))",
@@ -100,6 +101,7 @@ pub struct Spec {
     ///
     /// Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = MAX_SCHEDULES))]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub schedules: Vec<Schedule>,

@@ -40,6 +40,13 @@ pub(super) const AUTOSCALER: Page = Page {
 Durations are whole seconds. Quantities use the Kubernetes format: integers, or strings such as `60m`, `1e3`, `2Gi`.
 Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). The description of an optional field says
 what happens if you omit it.
+
+An optional object or list can be empty, as charts render it: a bare `behavior:`, `cooldown: {}` or `schedules: []` is the
+same as an omitted field. There are three exceptions:
+
+- `perPod: {}` and `rebalance: {}` turn their feature on. Server-side apply rejects these two fields without a value.
+- `{}` is rejected if the object has required fields, as `fallback` does.
+- `policies: []` is rejected, as in an HPA.
 ",
     types: &[
         Type {
