@@ -48,19 +48,19 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
             findings.push((writer, mistake.locate(writer)));
         }
     }
-    let mut autoscalers: BTreeMap<_, Vec<&Manifest>> = BTreeMap::new();
+    let mut autoscalers: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for manifest in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
-        autoscalers.entry(manifest.target()).or_default().push(manifest);
+        let with_target = (manifest, bases.target(manifest));
+        autoscalers.entry(manifest.target()).or_default().push(with_target);
     }
     for workload in manifests.iter().filter(|it| it.applied_replicas().is_some()) {
         let is_zero = workload.applied_replicas() == Some(0.0);
         // Another directory can have a workload of the same name, with an autoscaler of its own.
-        let is_its_target = |autoscaler: &&Manifest| {
-            bases.is_patch(workload) || bases.target(autoscaler).is_some_and(|it| std::ptr::eq(it, workload))
-        };
-        let own = autoscalers.get(&workload.identity()).into_iter().flatten().copied();
+        let is_patch = bases.is_patch(workload);
+        let own = autoscalers.get(&workload.identity()).into_iter().flatten();
+        let own = own.filter(|(_, target)| is_patch || target.is_some_and(|it| std::ptr::eq(it, workload)));
         // Warn a dry run of 0 replicas too: KEDA restarts the pods after such an apply, but a MetricAutoscaler will not.
-        let own = own.filter(is_its_target).filter(|it| it.acts() || is_zero);
+        let own = own.map(|(autoscaler, _)| *autoscaler).filter(|it| it.acts() || is_zero);
         let Some(writer) = own.min_by_key(|it| (!it.acts(), it.kind() == KIND)) else {
             continue;
         };
