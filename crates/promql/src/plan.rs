@@ -380,7 +380,7 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         is_mean: mean::is_mean(&expression),
         is_quantile: mean::is_quantile(&expression),
         load: load::load(&expression),
-        measured: load::measured(&mut expression.clone()),
+        measured: load::measured(&mut expression.clone(), query),
         divides_by_pods: shape::any_part(&expression, load::divides_by_pods),
         counter: counter::counter(&expression).map(str::to_owned),
         relabelled: relabelled::labels(&expression, query),

@@ -130,6 +130,7 @@ fn r45_each_remedy_leaves_no_mistake() {
             true,
         ),
         ("max by (queue) (sidekiq_queue_backlog)", Value, true),
+        (r#"sum({__name__="queue_depth"})"#, Value, true),
         (
             "sum(rabbitmq_queue_messages_ready) + sum(running) or vector(0)",
             Value,

@@ -2,7 +2,9 @@
 
 use promql_parser::parser::{AggregateExpr, BinaryExpr, Expr, LabelModifier, MatrixSelector, ParenExpr, SubqueryExpr};
 
+use super::literals::MaskedQuery;
 use super::rewrite::parts;
+use super::selector::Selector;
 use crate::metric_names::{CONCURRENCY, QUEUES, has_word, is_duration, is_ratio, is_recorded_rate};
 
 /// The functions whose result grows in proportion to their argument, apart from rounding.
@@ -128,16 +130,20 @@ fn is_switch(part: &Expr) -> bool {
 }
 
 /// Returns the names of the metrics whose values make up the result. It leaves out those that only filter or switch it.
-pub(super) fn measured(part: &mut Expr) -> Vec<String> {
+pub(super) fn measured(part: &mut Expr, query: &MaskedQuery<'_>) -> Vec<String> {
     match part {
         Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
-            vec![vs.name.clone().unwrap_or_default()]
+            vec![
+                Selector::new(vs, query)
+                    .map(|it| it.metric_name().to_owned())
+                    .unwrap_or_default(),
+            ]
         }
         _ if is_switch(part) => Vec::new(),
         Expr::Binary(binary) if ["and", "unless"].contains(&binary.op.to_string().as_str()) => {
-            measured(&mut binary.lhs)
+            measured(&mut binary.lhs, query)
         }
-        _ => parts(part).into_iter().flat_map(measured).collect(),
+        _ => parts(part).into_iter().flat_map(|part| measured(part, query)).collect(),
     }
 }
 
