@@ -125,6 +125,7 @@ spec:
                         x-kubernetes-validations:
                         - message: "policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"
                           rule: size(self) > 0
+                        nullable: true
                       selectPolicy:
                         description: |-
                           Which policy applies if there are several. Default Max.
@@ -152,6 +153,7 @@ spec:
                         - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
                           rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
                     type: object
+                    nullable: true
                   scaleUp:
                     description: "Rules for scaling up. Default: no stabilization window, and at most 4 pods or 100 percent in 15 seconds, whichever is more."
                     properties:
@@ -190,6 +192,7 @@ spec:
                         x-kubernetes-validations:
                         - message: "policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"
                           rule: size(self) > 0
+                        nullable: true
                       selectPolicy:
                         description: |-
                           Which policy applies if there are several. Default Max.
@@ -217,7 +220,9 @@ spec:
                         - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
                           rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
                     type: object
+                    nullable: true
                 type: object
+                nullable: true
               cooldown:
                 description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
@@ -237,6 +242,7 @@ spec:
                     minimum: 0
                     type: integer
                 type: object
+                nullable: true
               fallback:
                 description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
@@ -254,6 +260,7 @@ spec:
                 - afterSeconds
                 - minReplicas
                 type: object
+                nullable: true
               intervalSeconds:
                 default: 15
                 description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
@@ -291,6 +298,7 @@ spec:
                 required:
                 - profileName
                 type: object
+                nullable: true
               metrics:
                 description: |-
                   The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and whenNaN can change this.
@@ -357,6 +365,7 @@ spec:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                           description: Only in v1beta1.
+                          nullable: true
                         source:
                           description: Only in v1beta1.
                           type: string
@@ -369,6 +378,7 @@ spec:
                       required:
                       - query
                       type: object
+                      nullable: true
                     target:
                       description: The target value of the metric. Set exactly one of value and averageValue.
                       properties:
@@ -434,6 +444,7 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                      nullable: true
                     dataChecks:
                       description: Only in v1beta1.
                       type: string
@@ -444,6 +455,7 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                      nullable: true
                     maxSampleAgeSeconds:
                       description: Only in v1beta1.
                       type: integer
@@ -453,14 +465,17 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                      nullable: true
                     pods:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                      nullable: true
                     resource:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       description: Only in v1beta1.
+                      nullable: true
                     type:
                       description: Only in v1beta1.
                       type: string
@@ -578,6 +593,7 @@ spec:
                         type: string
                         maxLength: 64
                       maxItems: 32
+                      nullable: true
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
                       type: array
@@ -585,6 +601,7 @@ spec:
                         type: string
                         maxLength: 64
                       maxItems: 64
+                      nullable: true
                     from:
                       description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
                       type: string
@@ -625,22 +642,27 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+                nullable: true
               forecast:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+                nullable: true
               busyPods:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+                nullable: true
               maxReplicasFrom:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+                nullable: true
               queue:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Only in v1beta1.
+                nullable: true
               dataChecks:
                 description: Only in v1beta1.
                 type: string
@@ -1089,6 +1111,18 @@ spec:
                       cause at most one an hour.
                     type: string
                     format: date-time
+              replicasReset:
+                description: The last time that another writer reset the replica count.
+                type: object
+                properties:
+                  lastTime:
+                    description: When the operator found the reset.
+                    type: string
+                    format: date-time
+                  repeatedUntil:
+                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
+                    type: string
+                    format: date-time
             type: object
             default:
               observedGeneration: -1
@@ -1212,6 +1246,7 @@ spec:
                         x-kubernetes-validations:
                         - message: "policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"
                           rule: size(self) > 0
+                        nullable: true
                       selectPolicy:
                         description: |-
                           Which policy applies if there are several. Default Max.
@@ -1239,6 +1274,7 @@ spec:
                         - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
                           rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
                     type: object
+                    nullable: true
                   scaleUp:
                     description: "Rules for scaling up. Default: no stabilization window, and at most 4 pods or 100 percent in 15 seconds, whichever is more."
                     properties:
@@ -1277,6 +1313,7 @@ spec:
                         x-kubernetes-validations:
                         - message: "policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"
                           rule: size(self) > 0
+                        nullable: true
                       selectPolicy:
                         description: |-
                           Which policy applies if there are several. Default Max.
@@ -1304,7 +1341,9 @@ spec:
                         - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
                           rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
                     type: object
+                    nullable: true
                 type: object
+                nullable: true
               cooldown:
                 description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
@@ -1324,6 +1363,7 @@ spec:
                     minimum: 0
                     type: integer
                 type: object
+                nullable: true
               fallback:
                 description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
@@ -1341,6 +1381,7 @@ spec:
                 - afterSeconds
                 - minReplicas
                 type: object
+                nullable: true
               intervalSeconds:
                 default: 15
                 description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
@@ -1378,6 +1419,7 @@ spec:
                 required:
                 - profileName
                 type: object
+                nullable: true
               metrics:
                 description: |-
                   The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.
@@ -1457,6 +1499,7 @@ spec:
                             - averageUtilization
                           - required:
                             - averageValue
+                          nullable: true
                         targetAverageUtilization:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1476,6 +1519,7 @@ spec:
                           !has(self.targetAverageValue)
                         messageExpression: "has(self.targetAverageUtilization) ? 'write target: {averageUtilization: %d} instead of targetAverageUtilization'.format([self.targetAverageUtilization]) : has(self.targetAverageValue) ? 'write target: {averageValue: %s} instead of targetAverageValue'.format([self.targetAverageValue]) : 'needs a target, such as target: {averageUtilization: 60}'"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     dataChecks:
                       description: |-
                         Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or else Enabled.
@@ -1540,7 +1584,9 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
+                                        nullable: true
                                   maxItems: 16
+                                  nullable: true
                                 matchLabels:
                                   description: Labels with the value that they must have.
                                   type: object
@@ -1548,6 +1594,9 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
+                                  nullable: true
+                              nullable: true
+                          nullable: true
                         target:
                           description: "The target value for the sum of the metric's values: value (in total) or averageValue (for each replica)."
                           type: object
@@ -1585,6 +1634,7 @@ spec:
                             - averageValue
                           - required:
                             - value
+                          nullable: true
                         metricName:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1597,6 +1647,7 @@ spec:
                             message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                         targetAverageValue:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1622,6 +1673,7 @@ spec:
                           !has(self.metricSelector)
                         messageExpression: "'write metric: {name: %s%s} and target: {averageValue: ...} or target: {value: ...}; metricName, metricSelector, targetAverageValue and targetValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.metricSelector) ? ', selector: ...' : ''])"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     maxSampleAgeSeconds:
                       description: "The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus."
                       type: integer
@@ -1664,6 +1716,7 @@ spec:
                               x-kubernetes-validations:
                               - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                                 message: name must not contain '/' or '%', and must not be '.' or '..'
+                          nullable: true
                         metric:
                           description: The metric's name and selector.
                           type: object
@@ -1710,7 +1763,9 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
+                                        nullable: true
                                   maxItems: 16
+                                  nullable: true
                                 matchLabels:
                                   description: Labels with the value that they must have.
                                   type: object
@@ -1718,6 +1773,9 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
+                                  nullable: true
+                              nullable: true
+                          nullable: true
                         target:
                           description: "The target value: value (in total) or averageValue (for each replica)."
                           type: object
@@ -1774,6 +1832,7 @@ spec:
                             - value
                           - required:
                             - kind
+                          nullable: true
                         metricName:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1786,6 +1845,7 @@ spec:
                             message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                         averageValue:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1811,6 +1871,7 @@ spec:
                           !has(self.target.kind) && !has(self.metricName) && !has(self.selector)
                         messageExpression: "'write describedObject: {apiVersion: ..., kind: ..., name: ...}, metric: {name: %s%s} and target: {value: ...}; target for the object, metricName, selector and targetValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.selector) ? ', selector: ...' : ''])"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     pods:
                       description: |-
                         A metric of each pod, from an adapter of the custom metrics API, such as prometheus-adapter.
@@ -1864,7 +1925,9 @@ spec:
                                           type: string
                                           maxLength: 253
                                         maxItems: 16
+                                        nullable: true
                                   maxItems: 16
+                                  nullable: true
                                 matchLabels:
                                   description: Labels with the value that they must have.
                                   type: object
@@ -1872,6 +1935,9 @@ spec:
                                   additionalProperties:
                                     type: string
                                     maxLength: 253
+                                  nullable: true
+                              nullable: true
+                          nullable: true
                         target:
                           description: "The target value for each pod: set averageValue."
                           type: object
@@ -1907,6 +1973,7 @@ spec:
                           oneOf:
                           - required:
                             - averageValue
+                          nullable: true
                         metricName:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1919,6 +1986,7 @@ spec:
                             message that shows what to write instead.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                         targetAverageValue:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -1937,6 +2005,7 @@ spec:
                           !has(self.selector)
                         messageExpression: "'write metric: {name: %s%s} and target: {averageValue: ...}; metricName, selector and targetAverageValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.selector) ? ', selector: ...' : ''])"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     prometheus:
                       description: A PromQL query. Set target next to prometheus, not inside it.
                       type: object
@@ -1993,10 +2062,10 @@ spec:
                             Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
                           type: object
                           maxProperties: 16
-                          minProperties: 1
                           additionalProperties:
                             type: string
                             maxLength: 1024
+                          nullable: true
                         source:
                           description: "Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use each. Without this field, the operator queries the source named default: the Prometheus that it was installed with."
                           type: string
@@ -2007,8 +2076,9 @@ spec:
                               must be the name that the administrator has given a source, such as team-a, and
                               not a URL
                       x-kubernetes-validations:
-                      - rule: "!has(self.series) || !has(self.perPod)"
+                      - rule: "!has(self.series) || size(self.series) == 0 || !has(self.perPod)"
                         message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
+                      nullable: true
                     resource:
                       description: |-
                         CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests. averageValue compares their average usage with a quantity.
@@ -2060,6 +2130,7 @@ spec:
                             - averageUtilization
                           - required:
                             - averageValue
+                          nullable: true
                         targetAverageUtilization:
                           description: >-
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2079,6 +2150,7 @@ spec:
                           !has(self.targetAverageValue)
                         messageExpression: "has(self.targetAverageUtilization) ? 'write target: {averageUtilization: %d} instead of targetAverageUtilization'.format([self.targetAverageUtilization]) : has(self.targetAverageValue) ? 'write target: {averageValue: %s} instead of targetAverageValue'.format([self.targetAverageValue]) : 'needs a target, such as target: {averageUtilization: 60}'"
                         message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     target:
                       description: >-
                         The target value for the result of the PromQL query. Set exactly one of value
@@ -2110,6 +2182,7 @@ spec:
                         message: >-
                           set exactly one of value (the query's result itself) and averageValue (the
                           result divided by the replicas)
+                      nullable: true
                     type:
                       description: >-
                         The type of the source, as in a HorizontalPodAutoscaler. Optional. It must
@@ -2175,6 +2248,7 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
                   message: each name must be unique in the list
+                nullable: true
               minReplicas:
                 description: |-
                   The minimum number of replicas. Default 1.
@@ -2280,6 +2354,7 @@ spec:
                         type: string
                         maxLength: 64
                       maxItems: 32
+                      nullable: true
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
                       type: array
@@ -2287,6 +2362,7 @@ spec:
                         type: string
                         maxLength: 64
                       maxItems: 64
+                      nullable: true
                     from:
                       description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
                       type: string
@@ -2327,6 +2403,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+                nullable: true
               forecast:
                 description: >-
                   Adds replicas before a load that repeats daily, so that they are Ready when it
@@ -2345,6 +2422,7 @@ spec:
                     type: integer
                     maximum: 3600
                     minimum: 0
+                nullable: true
               busyPods:
                 description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
                 type: object
@@ -2365,6 +2443,7 @@ spec:
                     type: string
                     maxLength: 4096
                     minLength: 1
+                nullable: true
               maxReplicasFrom:
                 description: >-
                   Caps what the metrics and the forecast recommend, for example at the number of
@@ -2382,6 +2461,7 @@ spec:
                     type: string
                     maxLength: 4096
                     minLength: 1
+                nullable: true
               queue:
                 description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
                 type: object
@@ -2478,6 +2558,7 @@ spec:
                 x-kubernetes-validations:
                 - rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
                   message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
+                nullable: true
               dataChecks:
                 description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the queries of the data checks. Default Enabled."
                 type: string
@@ -3009,6 +3090,18 @@ spec:
                     description: >-
                       When the last rebalance began that a member's restart had caused. Restarts
                       cause at most one an hour.
+                    type: string
+                    format: date-time
+              replicasReset:
+                description: The last time that another writer reset the replica count.
+                type: object
+                properties:
+                  lastTime:
+                    description: When the operator found the reset.
+                    type: string
+                    format: date-time
+                  repeatedUntil:
+                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
                     type: string
                     format: date-time
               currentCPUUtilizationPercentage:

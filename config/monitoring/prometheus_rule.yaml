@@ -54,14 +54,11 @@ spec:
         summary: '{{ $labels.namespace }}/{{ $labels.name }} is not Ready; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
     - alert: MetricAutoscalerContended
-      # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts. Argo CD soon
-      # waits minutes before each reset, which then shows only as a replica count that keeps falling.
+      # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts.
       expr: >-
         max by (namespace, name)
         (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[15m])) == 1
-        or max by (namespace, name)
-        (max_over_time(metric_autoscaler_condition{type="Ready", reason="Contended"}[2h])) == 1
-        and on (namespace, name) resets(metric_autoscaler_current_replicas[15m]) >= 2
+        or max by (namespace, name) (metric_autoscaler_condition{type="ReplicasKept", status="False"}) == 1
       for: 30m
       labels: {severity: warning}
       annotations:

@@ -1,10 +1,13 @@
 //! Another tool repeatedly reverts the replica count that the operator sets (R22).
 
+use autoscaler_api::KIND;
+use jiff::{SignedDuration, Timestamp};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use crate::history::restart::later;
-use crate::test_env::{Operator, TestEnv, assert_mentions};
+use crate::plugin::as_admin;
+use crate::test_env::{DEADLINE, Operator, TestEnv, assert_mentions};
 
 /// Waits until the operator has written `wanted`, and then resets the count as a tool does.
 async fn revert(env: &TestEnv, wanted: u32, to: u32) {
@@ -97,4 +100,65 @@ async fn r22_writer_that_resets_the_count_every_minute_is_corrected_and_named_in
     let event = env.events("web", "ReplicasReset").await.remove(0);
     assert_eq!(event.type_.unwrap(), "Warning");
     assert_mentions(&event.message.unwrap(), &["kubectl", "8 to 4"]);
+    env.wait_condition("web", "ReplicasKept", "False", "RepeatedResets")
+        .await;
+}
+
+#[tokio::test]
+async fn r22_tool_that_resets_the_count_every_hour_is_listed_as_a_problem_until_it_stops() {
+    let env = TestEnv::new("hourly-resets").await;
+    env.set_load(800.0).await;
+    env.workload("Deployment", "web", 2).await;
+    let mut operator = env.operator().await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    let problems = async || as_admin(&env, "list --problems").await.1;
+    let set_reset = async |field: &str, minutes_ago| {
+        let time = (Timestamp::now() - SignedDuration::from_mins(minutes_ago))
+            .strftime("%FT%TZ")
+            .to_string();
+        let patch = Patch::Merge(json!({"status": {"replicasReset": {field: time}}}));
+        let patched = env.api(KIND).patch_status("web", &PatchParams::default(), &patch).await;
+        patched.unwrap();
+    };
+    for round in ["first", "second"] {
+        env.wait_wanted("Deployment", "web", 8).await;
+        operator = after(&env, operator, 3_600).await;
+        operator.wait_evaluations(2).await;
+        assert!(!problems().await.contains("web"), "before the {round} reset");
+        let template = json!({"metadata": {"annotations": {"release": round}}});
+        let patch = Patch::Merge(json!({"spec": {"replicas": 7, "template": template}}));
+        let parameters = PatchParams {
+            field_manager: Some("flux".to_owned()),
+            ..PatchParams::default()
+        };
+        env.api("Deployment").patch("web", &parameters, &patch).await.unwrap();
+        env.wait_wanted("Deployment", "web", 8).await;
+        if round == "first" {
+            operator.wait_evaluations(2).await;
+            operator.process.terminate(DEADLINE).await.unwrap();
+            set_reset("lastTime", 60).await;
+            operator = env.operator().await;
+        }
+    }
+    env.wait_condition("web", "ReplicasKept", "False", "RepeatedResets")
+        .await;
+    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
+    assert_mentions(&problems().await, &["RepeatedResets", "flux", "8 to 7"]);
+
+    // The next leader goes on reporting it.
+    operator = after(&env, operator, 3_600).await;
+    operator.wait_evaluations(2).await;
+    assert_mentions(&problems().await, &["RepeatedResets"]);
+
+    operator.process.terminate(DEADLINE).await.unwrap();
+    set_reset("repeatedUntil", 1).await;
+    let _operator = env.operator().await;
+    env.wait_status("web", "ReplicasKept is removed", |status| {
+        status
+            .conditions
+            .iter()
+            .all(|it| it.type_ != "ReplicasKept")
+            .then_some(())
+    })
+    .await;
 }

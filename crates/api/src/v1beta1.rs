@@ -32,7 +32,7 @@ pub use source::{
     PodsMetric, ResourceMetric, TargetType,
 };
 pub use spec::{Autoscaler, OwnerCheck, ReadyPolicy, Spec};
-pub use status::Status;
+pub use status::{ReplicasReset, Status};
 
 use crate::SpecError;
 #[expect(deprecated, reason = "the paths are released")]

@@ -12,7 +12,7 @@ use crate::busy_pods::update_marks;
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
 use crate::own_metrics::EvaluationOutcome;
-use crate::report::report;
+use crate::report::{report, report_generation};
 
 /// The maximum number of attempts of one evaluation.
 const ATTEMPTS: usize = 3;
@@ -85,9 +85,11 @@ pub(crate) enum Turn {
     Evaluate,
     /// A membership check between two evaluations.
     CheckMembers,
+    /// The delayed write of `status.observedGeneration`.
+    ReportGeneration,
 }
 
-/// Runs an evaluation or a membership check. The worker boxes this future.
+/// Does the work that is due. The worker boxes this future.
 pub(crate) async fn take_turn(
     context: &Context,
     autoscaler: &mut Autoscaler,
@@ -103,6 +105,10 @@ pub(crate) async fn take_turn(
         Turn::Evaluate => reconcile(context, autoscaler, stop).await,
         Turn::CheckMembers => {
             Box::pin(members::run_membership_check(context, autoscaler)).await;
+            EvaluationOutcome::Unchanged
+        }
+        Turn::ReportGeneration => {
+            Box::pin(report_generation(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
         }
     }

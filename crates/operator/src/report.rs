@@ -4,6 +4,8 @@ pub(crate) mod delivery;
 mod grace;
 mod status;
 
+use std::time::Duration;
+
 use autoscaler_api::conditions::reason;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::decision::MetricStep;
@@ -25,6 +27,10 @@ use crate::evaluate::decide::Decided;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use crate::workload::scale_target::OWNERSHIP_REMEDY;
 use status::ConditionChange;
+
+/// The time between a new generation's scale write and the status that reports the generation. Helm 4 watches both
+/// objects, and fails a release if it finds the autoscaler current just before it sees the target's new replicas (R21).
+const GENERATION_DELAY: Duration = Duration::from_secs(2);
 
 /// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
 /// memory, because thousands of autoscalers may wait for the API server at once.
@@ -48,6 +54,18 @@ pub(crate) async fn report_membership_check(context: &Context, autoscaler: &mut 
     deliver(context, autoscaler, now).await;
 }
 
+/// Reports the generation that has waited for [`GENERATION_DELAY`].
+pub(crate) async fn report_generation(context: &Context, autoscaler: &mut Autoscaler) {
+    let Some((generation, _)) = autoscaler.status.delayed_generation.take() else {
+        return;
+    };
+    let mut next = autoscaler.status.newest();
+    next.observed_generation = Some(generation);
+    autoscaler.status.keep(&next);
+    let now = autoscaler.now(&context.clock);
+    deliver(context, autoscaler, now).await;
+}
+
 /// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
     let mode = effective_mode(&autoscaler.snapshot, context.settings.max_mode, acted.at());
@@ -61,7 +79,15 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     }
     let accepted = autoscaler.status.accepted();
     let unaccepted = autoscaler.status.unaccepted();
-    let next = status::after(autoscaler, unaccepted.as_ref().unwrap_or(&accepted), acted, acted.at());
+    let newest = unaccepted.as_ref().unwrap_or(&accepted);
+    let generation = autoscaler.snapshot.generation;
+    let delayed = &mut autoscaler.status.delayed_generation;
+    delayed.take_if(|(waiting, _)| *waiting != generation);
+    if matches!(acted.effect(), Effect::Scaled { .. }) && newest.observed_generation != Some(generation) {
+        delayed.get_or_insert((generation, context.clock.boot().plus(GENERATION_DELAY)));
+    }
+    status::resets::record(&mut autoscaler.status, acted);
+    let next = status::after(autoscaler, newest, acted, acted.at());
     // A membership check may already have stored the conditions, and a new summary alone would not be written.
     if autoscaler.has_members() && status::names_obstacle(&accepted) != status::names_obstacle(&next) {
         autoscaler.status.mark_pending();
@@ -212,7 +238,7 @@ fn condition(condition: &Condition) -> ConditionGauge {
 fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let mut events = events(&mut autoscaler.membership, changes);
     if let Some(decided) = acted.decided()
-        && let Some(reset) = status::reset(decided)
+        && let Some(reset) = status::resets::warning(decided)
     {
         events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), reset));
     }

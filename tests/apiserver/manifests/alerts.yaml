@@ -165,17 +165,15 @@ tests:
       exp_annotations:
         summary: 'Another controller keeps changing the replica count of the target of shop/web.'
         runbook_url: docs/guide/operate.md#metricautoscalercontended
-- name: a tool goes on resetting one target every five minutes, and stops resetting another
+- name: a tool goes on resetting one target every five minutes without a quick fight, and stops resetting another
   interval: 1m
   input_series:
-  - series: metric_autoscaler_condition{namespace="shop",name="web",type="Ready",status="False",reason="Contended"}
-    values: '1x2 stale _x40'
-  - series: metric_autoscaler_current_replicas{namespace="shop",name="web"}
-    values: '8 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3 2 8x3'
+  - series: metric_autoscaler_condition{namespace="shop",name="web",type="ReplicasKept",status="False",reason="RepeatedResets"}
+    values: '1x40'
   - series: metric_autoscaler_condition{namespace="shop",name="db",type="Ready",status="False",reason="Contended"}
     values: '1x2 stale _x40'
-  - series: metric_autoscaler_current_replicas{namespace="shop",name="db"}
-    values: '8 2 8x3 2 8x20 7x20'
+  - series: metric_autoscaler_condition{namespace="shop",name="db",type="ReplicasKept",status="False",reason="RepeatedResets"}
+    values: '1x25 stale _x15'
   alert_rule_test:
   - alertname: MetricAutoscalerContended
     eval_time: 35m

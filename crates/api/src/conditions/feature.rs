@@ -1,5 +1,5 @@
-//! The conditions that exist only while the spec uses a certain feature. They have their own type, because the released
-//! [`ConditionType`](super::ConditionType) cannot gain variants.
+//! The conditions that exist only while the spec uses a certain feature, or a certain problem lasts. They have their
+//! own type, because the released [`ConditionType`](super::ConditionType) cannot gain variants.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -21,6 +21,8 @@ pub enum FeatureCondition {
     ReplicaCapAvailable,
     /// The operator can spread clients over the members.
     AbleToRebalance,
+    /// No other writer keeps resetting the replica count. Present only while it is False.
+    ReplicasKept,
 }
 
 /// A reason of a [`FeatureCondition`], with its documentation.
@@ -47,6 +49,7 @@ impl FeatureCondition {
         Self::AbleToSelectPods,
         Self::ReplicaCapAvailable,
         Self::AbleToRebalance,
+        Self::ReplicasKept,
     ];
 
     /// Returns the value of the condition's `type` field.
@@ -57,6 +60,7 @@ impl FeatureCondition {
             Self::AbleToSelectPods => "AbleToSelectPods",
             Self::ReplicaCapAvailable => "ReplicaCapAvailable",
             Self::AbleToRebalance => "AbleToRebalance",
+            Self::ReplicasKept => "ReplicasKept",
         }
     }
 
@@ -72,6 +76,7 @@ impl FeatureCondition {
             }
             Self::ReplicaCapAvailable => "With `spec.maxReplicasFrom`: its query works.",
             Self::AbleToRebalance => "With `spec.rebalance`: the operator can spread clients over the members.",
+            Self::ReplicasKept => "No other writer keeps resetting the replica count. Present only while it is False.",
         }
     }
 
@@ -159,4 +164,7 @@ reasons! {
     REBALANCE_NOT_SUPPORTED = "RebalanceNotSupported", AbleToRebalance, False,
         "The profile has no requests that move clients. Members still leave and join.",
         "Add `spec.rebalance` to the MembershipProfile, or remove it from the autoscaler.";
+    REPEATED_RESETS = "RepeatedResets", ReplicasKept, False,
+        "A deployment tool has reset the replica count twice within a day, or another writer twice within ten minutes. The operator corrects each reset. The condition ends once the next reset is 15 minutes overdue.",
+        "Remove `replicas` from the tool that the message names, as docs/guide/gitops.md shows.";
 }

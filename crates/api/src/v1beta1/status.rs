@@ -1,9 +1,11 @@
 //! The complete status of `v1beta1`, which later releases extend with new fields.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::RebalanceStatus;
+use crate::status::time;
 use crate::{MetricAutoscalerStatus, Mode};
 
 /// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
@@ -33,6 +35,24 @@ pub struct Status {
     /// With spec.rebalance: the times of past rebalances.
     #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub rebalance: Option<RebalanceStatus>,
+    /// The last time that another writer reset the replica count.
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
+    pub replicas_reset: Option<ReplicasReset>,
+}
+
+/// The last reset of the replica count by another writer.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ReplicasReset {
+    /// When the operator found the reset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub last_time: Option<Time>,
+    /// If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub repeated_until: Option<Time>,
 }
 
 impl From<MetricAutoscalerStatus> for Status {

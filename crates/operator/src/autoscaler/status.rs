@@ -4,7 +4,7 @@ use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
-use autoscaler_api::v1beta1::{self, RebalanceStatus};
+use autoscaler_api::v1beta1::{self, RebalanceStatus, ReplicasReset};
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::Backoff;
 use flate2::Compression;
@@ -37,6 +37,10 @@ pub(crate) struct StoredStatus {
     pub mode: Option<Mode>,
     /// The value of `status.rebalance`, which every write adds to the status.
     pub rebalance: Option<Box<RebalanceStatus>>,
+    /// The value of `status.replicasReset`, which every write adds to the status.
+    pub replicas_reset: Option<Box<ReplicasReset>>,
+    /// A new generation that has caused a scale write, and the time at which `observedGeneration` will report it.
+    pub delayed_generation: Option<(i64, BootTime)>,
     /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
     pub withheld_since: Option<Timestamp>,
     /// Whether the API server reported the autoscaler as not found. The worker does nothing until the watch catches up.
@@ -150,6 +154,8 @@ impl StoredStatus {
             readiness_loss: status.readiness_loss.clone(),
             mode: status.effective_mode,
             rebalance: status.rebalance.clone().map(Box::new),
+            replicas_reset: status.replicas_reset.clone().map(Box::new),
+            delayed_generation: None,
             withheld_since: None,
             reported: None,
             accepted: PackedStatus::new(&status.base),
@@ -172,6 +178,7 @@ impl StoredStatus {
         whole.readiness_loss.clone_from(&self.readiness_loss);
         whole.effective_mode = self.mode;
         whole.rebalance = self.rebalance.as_deref().cloned();
+        whole.replicas_reset = self.replicas_reset.as_deref().cloned();
         whole
     }
 

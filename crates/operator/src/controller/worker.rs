@@ -109,7 +109,9 @@ impl<'a> Worker<'a> {
         let mut due = clock.boot();
         let mut earliest = due;
         loop {
-            let next = self.next_membership_check().map_or(due, |check| check.min(due));
+            let generation_due = self.autoscaler.status.delayed_generation.map(|(_, at)| at);
+            let others = [self.next_membership_check(), generation_due];
+            let next = others.into_iter().flatten().fold(due, BootTime::min);
             tokio::select! {
                 biased;
                 () = self.stop.cancelled() => return Box::pin(self.finish()).await,
@@ -123,6 +125,10 @@ impl<'a> Worker<'a> {
                 () = clock.sleep_until(next) => {}
             }
             let began = clock.boot();
+            if generation_due.is_some_and(|at| at <= began) {
+                self.take(Turn::ReportGeneration).await;
+                continue;
+            }
             if began < due {
                 self.take(Turn::CheckMembers).await;
                 continue;

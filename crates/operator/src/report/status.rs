@@ -6,6 +6,7 @@ mod change;
 mod conditions;
 mod members;
 mod planning;
+pub(super) mod resets;
 
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::{self, FeatureCondition};
@@ -52,7 +53,12 @@ pub(crate) fn after(
         members::update(&mut status, &autoscaler.membership, decided);
     }
     set_membership(&mut status, autoscaler, now);
-    status.observed_generation = Some(autoscaler.snapshot.generation);
+    resets::update(&mut status, autoscaler, acted, now);
+    status.observed_generation = match autoscaler.status.delayed_generation {
+        // Flux would call a status without this field current. -1 is the CRD's default.
+        Some(_) => stored.observed_generation.or(Some(-1)),
+        None => Some(autoscaler.snapshot.generation),
+    };
     status.observed_at = Some(time(now));
     remember(&mut status, &autoscaler.memory);
     status.target_uid.clone_from(&autoscaler.memory.target_uid);
@@ -352,7 +358,7 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
     let decision = &decided.decision;
     if let Some(foreign) = decision.trail.foreign_change {
         let by = decided.seen.target.last_set_by.as_deref();
-        lines.push(match reset(decided) {
+        lines.push(match resets::warning(decided) {
             Some(why) => explain::line(foreign, decision.at, " by another writer", &why),
             None => explain::foreign_change(foreign, decision.at, by),
         });
@@ -368,17 +374,6 @@ fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided
         lines.push(explain::change(decision, *to));
     }
     newest(lines)
-}
-
-/// Describes a change of the replica count that an active autoscaler has just found, if its writer is a deployment tool
-/// or has just reverted the operator's changes again. During a fight, `Ready` reports that instead (R22).
-pub(super) fn reset(decided: &Decided) -> Option<String> {
-    let Decided { decision, seen, .. } = decided;
-    let change = decision.trail.foreign_change?;
-    let is_repeated = decision.history.changes.is_reverted_again(decision.at);
-    let is_reset = seen.target.is_set_with_workload || is_repeated;
-    let by = seen.target.last_set_by.as_deref().unwrap_or("another writer");
-    (is_reset && decided.fight.is_none() && seen.mode == Mode::Active).then(|| explain::reset(change, by))
 }
 
 /// Keeps the newest lines, and clips them to the limits of the schema.

@@ -1,0 +1,110 @@
+//! Reports a writer that resets the replica count, and one that keeps doing so at any speed (R22).
+
+use autoscaler_api::conditions::feature::{FeatureCondition, REPEATED_RESETS};
+use autoscaler_api::v1beta1::ReplicasReset;
+use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_core::explain;
+use jiff::{SignedDuration, Timestamp};
+
+use super::time;
+use crate::act::Acted;
+use crate::autoscaler::Autoscaler;
+use crate::autoscaler::status::StoredStatus;
+use crate::evaluate::decide::Decided;
+
+/// The longest time between two resets that count as repeated.
+const LONGEST_PERIOD: SignedDuration = SignedDuration::from_hours(24);
+
+/// How much later than after its last period a writer may reset the count again, before the report ends.
+const MARGIN: SignedDuration = SignedDuration::from_mins(15);
+
+/// Describes a change of the replica count that an active autoscaler has just found, if its writer is a deployment tool
+/// or has just reverted the operator's changes again.
+fn describe(Decided { decision, seen, .. }: &Decided) -> Option<String> {
+    let change = decision.trail.foreign_change?;
+    let is_reset = seen.target.is_set_with_workload || decision.history.changes.is_reverted_again(decision.at);
+    let by = seen.target.last_set_by.as_deref().unwrap_or("another writer");
+    (is_reset && seen.mode == Mode::Active).then(|| explain::reset(change, by))
+}
+
+/// Returns the message of the Warning `ReplicasReset`. During a fight, `Ready` reports the resets instead.
+pub(crate) fn warning(decided: &Decided) -> Option<String> {
+    if decided.fight.is_some() {
+        return None;
+    }
+    describe(decided)
+}
+
+/// Records a reset in `status.replicasReset`. Clears that field while the autoscaler is not active.
+pub(crate) fn record(stored: &mut StoredStatus, acted: &Acted) {
+    if stored.mode != Some(Mode::Active) {
+        stored.replicas_reset = None;
+    }
+    if let Some(decided) = acted.decided()
+        && describe(decided).is_some()
+    {
+        let is_reverted_again = decided.decision.history.changes.is_reverted_again(acted.at());
+        let next = after_reset(stored.replicas_reset.as_deref(), is_reverted_again, acted.at());
+        stored.replicas_reset = Some(Box::new(next));
+    }
+}
+
+fn after_reset(last: Option<&ReplicasReset>, is_reverted_again: bool, now: Timestamp) -> ReplicasReset {
+    let last_time = last.and_then(|last| last.last_time.as_ref());
+    let mut reset = ReplicasReset::default();
+    reset.last_time = Some(time(now));
+    reset.repeated_until = match last_time.map(|last| now.duration_since(last.0)) {
+        Some(period) if period <= LONGEST_PERIOD => Some(time(now + period.max(SignedDuration::ZERO) + MARGIN)),
+        _ if is_reverted_again => Some(time(now + MARGIN)),
+        _ => None,
+    };
+    reset
+}
+
+/// Sets the condition `ReplicasKept` at a repeated reset, and removes it once the next reset is overdue.
+pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+    let reset = autoscaler.status.replicas_reset.as_deref();
+    let until = reset.and_then(|reset| reset.repeated_until.as_ref());
+    let generation = Some(autoscaler.snapshot.generation);
+    if until.is_none_or(|until| until.0 <= now) {
+        FeatureCondition::ReplicasKept.set(&mut status.conditions, None, generation, now);
+    } else if let Some(reset) = acted.decided().and_then(describe) {
+        let message = format!(
+            "the replica count keeps being reset; at {}, {reset}",
+            explain::time(now)
+        );
+        FeatureCondition::ReplicasKept.set(
+            &mut status.conditions,
+            Some((REPEATED_RESETS, message)),
+            generation,
+            now,
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case::first_reset(None, false, None)]
+    #[case::second_reversal_by_hand(None, true, Some(15))]
+    #[case::every_two_minutes(Some(2), false, Some(17))]
+    #[case::every_hour(Some(60), false, Some(75))]
+    #[case::after_two_days(Some(2_880), false, None)]
+    fn r22_repeated_resets_are_reported_until_the_next_one_is_overdue(
+        #[case] minutes_since_last: Option<i64>,
+        #[case] is_reverted_again: bool,
+        #[case] reported_minutes: Option<i64>,
+    ) {
+        let now: Timestamp = "2027-01-01T00:00:00Z".parse().unwrap();
+        let last = minutes_since_last.map(|minutes| after_reset(None, false, now - SignedDuration::from_mins(minutes)));
+        let until = after_reset(last.as_ref(), is_reverted_again, now).repeated_until;
+        assert_eq!(
+            until.map(|until| until.0.duration_since(now).as_mins()),
+            reported_minutes
+        );
+    }
+}
