@@ -126,6 +126,7 @@ fn whole_status(base: MetricAutoscalerStatus, stored: &serde_json::Value) -> v1b
     status.operator_lease = stored["operatorLease"].as_str().map(str::to_owned);
     status.readiness_loss = stored["readinessLoss"].as_str().map(str::to_owned);
     status.rebalance = serde_json::from_value(stored["rebalance"].clone()).ok();
+    status.replicas_reset = serde_json::from_value(stored["replicasReset"].clone()).ok();
     status
 }
 
