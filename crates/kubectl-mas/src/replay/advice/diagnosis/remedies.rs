@@ -94,7 +94,7 @@ fn healthy(data: Data<'_>) -> Diagnosis {
     let mut finding = if score.short_minutes <= OVERLOAD[0] * score.minutes {
         format!("It followed its load, and was overloaded for {overloaded}.")
     } else if score.short_minutes < FEW_MINUTES {
-        format!("It was overloaded for {overloaded}, which is less than five minutes.")
+        format!("It was overloaded for {overloaded}, but that overload was too short to be a risk.")
     } else {
         format!(
             "It was overloaded for {overloaded}. Most of that was slight, or caused by starting pods, a schedule or a cap."
