@@ -1,5 +1,4 @@
-//! The limits and causes that were added after version 0.1.0. They have their own types, because released enums cannot
-//! gain variants.
+//! Why a replica count is held, limited or corrected. `Cause::classify` says what each cause does.
 //!
 //! A caller passes findings in [`Details`](crate::Details). The decision applies them, and reports them in its
 //! [`Trail`](crate::Trail).
@@ -12,7 +11,7 @@ use crate::limit::Limit;
 use crate::queue::{QueueLoad, QueuePart};
 use crate::replicas::Rescale;
 use crate::schedule::ScheduledBound;
-use crate::{Failure, PartialCause, Quantity, Reading, Replicas};
+use crate::{Failure, FailureClass, PartialCause, Quantity, Reading, Replicas};
 
 /// A problem that a check found, with the metric that it concerns and its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -324,164 +323,200 @@ impl RangeAdvice {
     }
 }
 
+/// What a cause does to a decision.
+#[derive(Clone, Copy)]
+pub(crate) enum Effect {
+    /// Blocks scaling down. The code that finds the cause applies this, by making the reading Partial or unusable.
+    Holds(Lack),
+    /// Counts each pod without data as one fully loaded replica (R2).
+    Estimates {
+        pods: Replicas,
+        /// Whether the pods have samples again, though too few.
+        have_resumed: bool,
+    },
+    /// Limits a scale-down, but not a scale to zero (R2, R18). Only the strictest such cause is reported.
+    Limits(Unready),
+    /// Replaces the query's result (R2, R2a). Without `after`, the reading's value is the corrected result.
+    Corrects { before: Quantity, after: Option<Quantity> },
+    /// Appears in messages. It changes the count only if a step of the decision names the cause.
+    Informs,
+}
+
+/// What a reading lacks while a cause holds the count.
+#[derive(Clone, Copy)]
+pub(crate) enum Lack {
+    /// Current series behind the result, or behind a part of it.
+    Series,
+    /// Enough samples in a range, so that an empty result does not show absent series (R41).
+    Samples,
+    /// Data for this long a time.
+    Range(SignedDuration),
+    /// The series of this many scrape targets.
+    Targets(usize),
+    /// The series of this many pods.
+    Pods(Replicas),
+    /// The result of a probe, which failed.
+    Probe(FailureClass),
+}
+
+/// The unready or new pods that limit a scale-down.
+#[derive(Clone, Copy)]
+pub(crate) enum Unready {
+    /// Most replicas were unready, so all stay.
+    Most,
+    /// This many replicas were unready, so all stay unless the others are too many as well.
+    Few(Replicas),
+    /// A scale-down may keep this many unready replicas instead of Ready ones.
+    Kept(Replicas),
+    /// The result lacks this share of the load.
+    New { percent: u32 },
+}
+
+/// When a cause that holds or limits the count is a fault, which the user is warned of.
+#[derive(Clone, Copy)]
+enum Severity {
+    /// It only describes a reading, and so is neither a wait nor a fault.
+    Note,
+    /// It is a normal wait, as after a deploy or an eviction.
+    Wait,
+    /// It is a normal wait for this long, and then a fault.
+    FaultAfter(SignedDuration),
+    /// It is a fault at once.
+    Fault,
+}
+
 impl Cause {
-    /// Returns whether a range may have too few samples, so that an empty result does not show absent series (R41).
-    pub(crate) const fn may_lack_samples(&self) -> bool {
-        matches!(
-            self,
-            Self::TooFewSamples { .. }
-                | Self::ShortRange { .. }
-                | Self::LateSamples { result: None, .. }
-                | Self::ProbeFailed(_)
-        )
-    }
+    /// Returns what the cause does, and when it is a fault. Every other classification derives from this one.
+    const fn classify(&self) -> (Effect, Severity) {
+        use Effect::{Corrects, Holds, Informs, Limits};
+        use Severity::{Fault, FaultAfter, Note, Wait};
 
-    /// Returns the query's result before the correction, if the cause is that a probe has corrected it (R2, R2a).
-    pub(crate) const fn uncorrected(&self) -> Option<Quantity> {
-        match self {
-            Self::LateSamples { result, .. } => *result,
-            Self::CountedTwice { result, .. } | Self::UnequalDelays { result, .. } => Some(*result),
-            _ => None,
+        const fn estimates(pods: Replicas, have_resumed: bool) -> Effect {
+            Effect::Estimates { pods, have_resumed }
         }
-    }
 
-    /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
-    pub const fn missing_pods(&self) -> Option<Replicas> {
-        match self {
+        match *self {
+            Self::ProbeFailed(Failure { class, .. }) => (Holds(Lack::Probe(class)), Fault),
+            Self::StaleSamples { .. }
+            | Self::EndedWithLastPod { .. }
+            | Self::Infinite
+            | Self::UnusableQueuePart(_, Reading::Failed(_)) => (Holds(Lack::Series), Fault),
+            Self::UnusableQueuePart(..) => (Holds(Lack::Series), Note),
+            Self::SamplesStopped { .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
+            Self::ShortRange { .. } => (Holds(Lack::Samples), Fault),
+            Self::TooFewSamples { .. } => (Holds(Lack::Samples), FaultAfter(LONGEST_WAIT)),
+            Self::LateSamples { result: None, .. } => (Holds(Lack::Samples), Note),
+            Self::NoScrapeTargets { look_back } => (Holds(Lack::Range(look_back)), Fault),
+            Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
+                let longest = range.saturating_add(LONGEST_WAIT);
+                (Holds(Lack::Range(range)), FaultAfter(longest))
+            }
+            Self::TargetDown { count, .. } => (Holds(Lack::Targets(count)), FaultAfter(FAULT_DELAY)),
+            Self::BackendDown { pods: None, .. } => (Holds(Lack::Targets(1)), FaultAfter(FAULT_DELAY)),
+            Self::UnreadyPods { count, .. } => (Holds(Lack::Pods(count)), FaultAfter(FAULT_DELAY)),
+
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
             | Self::RelayDown { count, .. }
             | Self::UnsampledPods { count }
-            | Self::ResumedPods { count }
-            | Self::ChangingPods { count } => Some(*count),
-            Self::BackendDown { pods, .. } => *pods,
-            _ => None,
-        }
-    }
+            | Self::BackendDown { pods: Some(count), .. } => (estimates(count, false), FaultAfter(FAULT_DELAY)),
+            Self::ChangingPods { count } => (estimates(count, false), Wait),
+            Self::ResumedPods { count } => (estimates(count, true), FaultAfter(LONGEST_WAIT)),
 
-    /// Returns whether the cause concerns unready or new pods, which limit a scale-down but not a scale to zero.
-    pub(crate) const fn is_about_unready_or_new_pods(&self) -> bool {
-        matches!(
-            self,
-            Self::UnreadyReplicas { .. }
-                | Self::StuckReplicas { .. }
-                | Self::NewPods { .. }
-                | Self::MostlyUnready { .. }
-                | Self::UnfinishedRollout { .. }
-        )
-    }
+            Self::MostlyUnready { is_outage: false } => (Limits(Unready::Most), Wait),
+            Self::MostlyUnready { is_outage: true } => (Limits(Unready::Most), Fault),
+            Self::UnreadyReplicas { count } => (Limits(Unready::Few(count)), Wait),
+            Self::StuckReplicas { count } => (Limits(Unready::Few(count)), Fault),
+            Self::UnfinishedRollout { unready } => (Limits(Unready::Kept(unready)), Fault),
+            Self::NewPods { percent } => (Limits(Unready::New { percent }), Wait),
 
-    /// Returns whether unready pods are a fault, and not part of a deploy or an eviction.
-    pub(crate) const fn is_readiness_fault(&self) -> bool {
-        matches!(
-            self,
-            Self::StuckReplicas { .. } | Self::MostlyUnready { is_outage: true } | Self::UnfinishedRollout { .. }
-        )
-    }
-
-    /// Returns for how long this cause is normal, as after a deploy or an eviction. Returns `None` if the cause only
-    /// describes a reading, and so is neither a wait nor a fault.
-    pub(crate) fn normal_for(&self) -> Option<SignedDuration> {
-        match self {
-            Self::UnreadyReplicas { .. }
-            | Self::MostlyUnready { is_outage: false }
-            | Self::ChangingPods { .. }
-            | Self::NewPods { .. } => Some(SignedDuration::MAX),
-            Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
-                Some(range.saturating_add(LONGEST_WAIT))
+            Self::LateSamples {
+                result: Some(before), ..
+            } => (Corrects { before, after: None }, Note),
+            Self::CountedTwice { result, corrected, .. }
+            | Self::UnequalDelays {
+                result,
+                aligned: corrected,
+                ..
+            } => {
+                let (before, after) = (result, Some(corrected));
+                (Corrects { before, after }, Note)
             }
-            Self::TooFewSamples { .. } | Self::ResumedPods { .. } => Some(LONGEST_WAIT),
-            Self::UnscrapedPods { .. }
-            | Self::SilentPods { .. }
-            | Self::RelayDown { .. }
-            | Self::UnsampledPods { .. }
-            | Self::UnreadyPods { .. }
-            | Self::TargetDown { .. }
-            | Self::BackendDown { .. }
-            | Self::SamplesStopped { .. } => Some(FAULT_DELAY),
-            Self::StuckReplicas { .. }
-            | Self::MostlyUnready { is_outage: true }
-            | Self::UnfinishedRollout { .. }
-            | Self::ProbeFailed(_)
-            | Self::StaleSamples { .. }
-            | Self::ShortRange { .. }
-            | Self::NoScrapeTargets { .. }
-            | Self::EndedWithLastPod { .. }
-            | Self::Infinite
-            | Self::UnusableQueuePart(_, Reading::Failed(_)) => Some(SignedDuration::ZERO),
-            Self::LateSamples { .. }
-            | Self::UnequalDelays { .. }
-            | Self::CountedTwice { .. }
-            | Self::CorrectionFailed(_)
+
+            Self::CorrectionFailed(_)
             | Self::DefaultResult
             | Self::UnknownSender { .. }
             | Self::NeverSeen { .. }
             | Self::CannotWake { .. }
             | Self::Schedule(_)
             | Self::Queue(_)
-            | Self::UnusableQueuePart(..)
             | Self::SeriesEnded
             | Self::NoReadyPod
             | Self::OutdatedLatency { .. }
             | Self::TooManyRunning { .. }
             | Self::LongRange(_)
             | Self::LaterLimit(_)
-            | Self::FadingRates { .. } => None,
+            | Self::FadingRates { .. } => (Informs, Note),
+        }
+    }
+
+    pub(crate) const fn effect(&self) -> Effect {
+        self.classify().0
+    }
+
+    /// Returns whether a range may have too few samples, so that an empty result does not show absent series (R41).
+    pub(crate) const fn may_lack_samples(&self) -> bool {
+        matches!(self.effect(), Effect::Holds(Lack::Samples | Lack::Probe(_)))
+    }
+
+    /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
+    pub const fn missing_pods(&self) -> Option<Replicas> {
+        match self.effect() {
+            Effect::Estimates { pods, .. } => Some(pods),
+            Effect::Holds(_) | Effect::Limits(_) | Effect::Corrects { .. } | Effect::Informs => None,
+        }
+    }
+
+    /// Returns whether the cause concerns unready or new pods, which limit a scale-down but not a scale to zero.
+    pub(crate) const fn is_about_unready_or_new_pods(&self) -> bool {
+        matches!(self.effect(), Effect::Limits(_))
+    }
+
+    /// Returns whether unready pods are a fault, and not part of a deploy or an eviction.
+    pub(crate) const fn is_readiness_fault(&self) -> bool {
+        matches!(self.classify(), (Effect::Limits(_), Severity::Fault))
+    }
+
+    /// Returns for how long this cause is normal, or `None` if it is neither a wait nor a fault.
+    pub(crate) const fn normal_for(&self) -> Option<SignedDuration> {
+        match self.classify().1 {
+            Severity::Note => None,
+            Severity::Wait => Some(SignedDuration::MAX),
+            Severity::FaultAfter(delay) => Some(delay),
+            Severity::Fault => Some(SignedDuration::ZERO),
         }
     }
 
     /// Returns the closest [`PartialCause`], for a reading that this cause makes Partial. That released enum cannot
     /// express every cause, so messages use the finding instead. `replicas` is the target's replica count.
     pub fn to_partial(&self, replicas: Replicas) -> PartialCause {
-        match self {
-            Self::TargetDown { count, .. } => PartialCause::TargetsDown { down: *count as u64 },
-            Self::BackendDown { pods: None, .. } => PartialCause::TargetsDown { down: 1 },
-            Self::UnscrapedPods { count, .. }
-            | Self::SilentPods { count, .. }
-            | Self::RelayDown { count, .. }
-            | Self::UnsampledPods { count }
-            | Self::ChangingPods { count }
-            | Self::UnreadyPods { count, .. }
-            | Self::BackendDown { pods: Some(count), .. } => PartialCause::FewerPods {
-                covered: replicas.get().saturating_sub(count.get()).into(),
+        match self.effect() {
+            Effect::Holds(Lack::Targets(count)) => PartialCause::TargetsDown { down: count as u64 },
+            Effect::Holds(Lack::Range(look_back)) => PartialCause::YoungSeries { look_back },
+            Effect::Holds(Lack::Probe(class)) => PartialCause::UnknownFill { class },
+            Effect::Holds(Lack::Pods(pods))
+            | Effect::Estimates {
+                pods,
+                have_resumed: false,
+            } => PartialCause::FewerPods {
+                covered: replicas.saturating_sub(pods).get().into(),
                 ready: replicas,
             },
-            Self::RangeNotFull { range: look_back, .. }
-            | Self::SourceUnproven { look_back }
-            | Self::NoScrapeTargets { look_back } => PartialCause::YoungSeries { look_back: *look_back },
-            Self::ProbeFailed(failure) => PartialCause::UnknownFill { class: failure.class },
-            // No current series is behind the result, or behind a part of it.
-            Self::StaleSamples { .. }
-            | Self::SamplesStopped { .. }
-            | Self::LateSamples { .. }
-            | Self::DefaultResult
-            | Self::UnknownSender { .. }
-            | Self::NeverSeen { .. }
-            | Self::UnusableQueuePart(..)
-            | Self::SeriesEnded
-            | Self::EndedWithLastPod { .. }
-            | Self::NoReadyPod
-            | Self::TooFewSamples { .. }
-            | Self::ShortRange { .. }
-            // These causes make no reading Partial.
-            | Self::UnequalDelays { .. }
-            | Self::CountedTwice { .. }
-            | Self::CorrectionFailed(_)
-            | Self::Infinite
-            | Self::CannotWake { .. }
-            | Self::OutdatedLatency { .. }
-            | Self::TooManyRunning { .. }
-            | Self::LongRange(_)
-            | Self::LaterLimit(_)
-            | Self::UnreadyReplicas { .. }
-            | Self::StuckReplicas { .. }
-            | Self::NewPods { .. }
-            | Self::MostlyUnready { .. }
-            | Self::UnfinishedRollout { .. }
-            | Self::FadingRates { .. }
-            | Self::ResumedPods { .. }
-            | Self::Queue(_)
-            | Self::Schedule(_) => PartialCause::FewerSeries { now: 0, before: 0 },
+            Effect::Holds(Lack::Series | Lack::Samples)
+            | Effect::Estimates { have_resumed: true, .. }
+            | Effect::Limits(_)
+            | Effect::Corrects { .. }
+            | Effect::Informs => PartialCause::FewerSeries { now: 0, before: 0 },
         }
     }
 }

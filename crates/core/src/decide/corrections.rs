@@ -2,6 +2,7 @@
 //! them.
 
 use super::Pipeline;
+use crate::finding::Effect;
 use crate::{Cause, Finding, MetricPolicy, Quantity, Replicas, Target};
 
 impl Pipeline<'_> {
@@ -17,7 +18,7 @@ impl Pipeline<'_> {
         let mut findings = std::mem::take(&mut self.trail.findings);
         let replicas = |load| self.propose(metric, target, load).replicas;
         let is_ineffective = |finding: &Finding| {
-            let Some(before) = finding.cause.uncorrected() else {
+            let Effect::Corrects { before, after } = finding.cause.effect() else {
                 // A double count only raises the result, so its failed check matters only for a scale-up.
                 return matches!(finding.cause, Cause::CorrectionFailed(_)) && proposed <= self.current;
             };
@@ -25,13 +26,8 @@ impl Pipeline<'_> {
             if let Some(queue) = self.queue_of(metric) {
                 return replicas(queue.uncorrected_slots) == proposed;
             }
-            let after = match finding.cause {
-                Cause::CountedTwice { corrected, .. } => corrected,
-                Cause::UnequalDelays { aligned, .. } => aligned,
-                _ => load,
-            };
             // Either the proposal does not use the corrected value, or only another correction has changed it.
-            replicas(before) == proposed || replicas(before) == replicas(after)
+            replicas(before) == proposed || replicas(before) == replicas(after.unwrap_or(load))
         };
         findings.retain(|finding| !(finding.is_about(&metric.name) && is_ineffective(finding)));
         self.trail.findings = findings;

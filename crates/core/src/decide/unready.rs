@@ -10,6 +10,7 @@ use super::Pipeline;
 use super::estimate::Estimate;
 use super::read::Merged;
 use crate::decision::{Asked, MetricStep, Rescale};
+use crate::finding::{Effect, Unready};
 use crate::ratio::Ratio;
 use crate::{Cause, Finding, Quantity, Replicas, TargetKind};
 
@@ -84,20 +85,23 @@ impl Pipeline<'_> {
         let Some(step) = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric)) else {
             return Replicas::ZERO;
         };
-        let floor = match (&finding.cause, self.load_in_replicas(step)) {
-            (Cause::MostlyUnready { .. }, _) => return self.current,
-            (Cause::UnfinishedRollout { unready }, _) => self.floor_with_unready(proposal, *unready),
-            (Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count }, Some(load)) => {
-                if !self.are_too_many(self.current.saturating_sub(*count), load, proposal) {
+        let Effect::Limits(pods) = finding.cause.effect() else {
+            return Replicas::ZERO;
+        };
+        let floor = match (pods, self.load_in_replicas(step)) {
+            (Unready::Most, _) => return self.current,
+            (Unready::Kept(count), _) => self.floor_with_unready(proposal, count),
+            (Unready::Few(count), Some(load)) => {
+                if !self.are_too_many(self.current.saturating_sub(count), load, proposal) {
                     return self.current;
                 }
                 self.floor_with_unready(proposal, self.kept_unready_replicas(step))
             }
-            (Cause::NewPods { percent }, Some(load)) => {
-                let measured = 100_u32.saturating_sub(*percent).max(1);
+            (Unready::New { percent }, Some(load)) => {
+                let measured = 100_u32.saturating_sub(percent).max(1);
                 load.times_ceil(Replicas::new(100)).get().div_ceil(measured)
             }
-            _ => 0,
+            (Unready::Few(_) | Unready::New { .. }, None) => 0,
         };
         Replicas::new(floor).min(self.current)
     }
