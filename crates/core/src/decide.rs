@@ -1,9 +1,9 @@
 //! The decision pipeline. Each step is a method in its own file:
 //!
 //! 1. **Read** each metric, **propose** a replica count for it, and **merge** the proposals to the largest (R1 to R11).
-//!    **Anticipate** the load with a forecast (R33), **cap** the result (R35), and **estimate** the load of pods
-//!    without data (R2). The proposal of a **latency** is limited after a scale-up (R40). Check whether **unready**
-//!    replicas lock scaling down (R2).
+//!    The proposal of a **latency** is limited after a scale-up (R40). **Anticipate** the load with a forecast (R33),
+//!    and **cap** the result (R35). **Check** what the findings allow: **estimate** the load of pods without data, and
+//!    lock scaling down for **unready** replicas (R2).
 //! 2. **Remember** the recommendation in the history (R13 to R16).
 //! 3. **Bound** it by `minReplicas`, `maxReplicas` and the schedules (R12, R32).
 //! 4. **Request a probe** if the count would change, so that no change rests on unchecked data (R1, R2).
@@ -12,6 +12,7 @@
 //! 7. **Cool down** after a change (R19).
 //! 8. **Lock** scaling down (R2, R17, R18).
 //! 9. **Spare** busy pods (R34).
+//! 10. **Finish** the decision. Only this step chooses the findings of its trail; the others never change a finding.
 //!
 //! The precedence is: paused > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica count outside the
 //! bounds is always corrected first. Every later step returns a count between the corrected count (`base`) and the
@@ -20,9 +21,10 @@
 mod anticipate;
 mod bound;
 mod cap;
+mod check;
 mod cool_down;
-mod corrections;
 mod estimate;
+mod finish;
 mod latency;
 mod limit_rate;
 mod lock;
@@ -34,17 +36,14 @@ mod request_probe;
 mod sleep;
 mod stabilize;
 mod unready;
-mod unsampled;
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
 use crate::decision::{Asked, Trail};
-use crate::history::{LastReplica, Sleep};
-use crate::{
-    Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Standing, Startup,
-};
+use crate::history::Sleep;
+use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Startup};
 
 /// Decides how many replicas the target should have now, from its metrics alone: [`decide_with`] without details.
 ///
@@ -98,29 +97,25 @@ pub(crate) fn run_steps(
     pipeline.detect_changes();
     if details.scheduled.is_off() {
         pipeline.forget_metrics();
-        return pipeline.scale_down_to_schedule(Replicas::ZERO);
+        return pipeline.scale_down_to_schedule(Replicas::ZERO, None);
     }
 
     // 1. Propose a count for each metric, and take the largest.
     let merged = pipeline.read_and_merge();
-    pipeline.note_unsampled_pods();
-    let estimate = pipeline.estimate(history, &merged);
-    pipeline.note_outage(&merged);
-    let unready_floor = pipeline.floor_for_unready_replicas(&merged, estimate);
+    let checked = pipeline.check(history, merged);
     // 2. Remember it for the stabilization windows.
-    let recommended = pipeline.remember(history, &merged, estimate);
-    let wanted = recommended.max(estimate.floor).max(unready_floor);
+    let recommended = pipeline.remember(history, &checked.merged, &checked.estimate);
+    let wanted = recommended.max(checked.floor());
     // 3. Bound it.
-    let (_, max) = details.scheduled.effective_bounds(policy.bounds);
-    if pipeline.base > max {
-        return pipeline.scale_down_to_schedule(max);
+    if let Some(max) = pipeline.exceeded_maximum() {
+        return pipeline.scale_down_to_schedule(max, Some(checked));
     }
     let wanted = pipeline.keep_malformed_minimum(wanted);
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.update_idle_timer();
     // 4. Request a probe before acting on unchecked data.
     if pipeline.must_probe_first(history, wanted, bounded, is_idle) {
-        return pipeline.request_probe(history);
+        return pipeline.request_probe(history, checked);
     }
     // 5. Stabilize it.
     let mut desired = pipeline.stabilize(bounded);
@@ -132,7 +127,7 @@ pub(crate) fn run_steps(
     desired = pipeline.cool_down(desired);
     desired = pipeline.lock(desired);
     desired = pipeline.spare_busy_pods(desired);
-    pipeline.finish(desired)
+    pipeline.finish(desired, Some(checked))
 }
 
 /// The state of one decision in progress. Each step is a method in its own file.
@@ -150,7 +145,11 @@ struct Pipeline<'a> {
     /// target at this count.
     base: Replicas,
     history: History,
+    /// The reasons so far, without the findings.
     trail: Trail,
+    /// The findings about the schedules that have changed the count.
+    schedules: Vec<Finding>,
+    ignores_metrics: bool,
     needs_probe: bool,
     /// The per-pod metrics whose samples predate the last scale-down, each with the time at which newer samples are
     /// expected (R10).
@@ -178,10 +177,9 @@ impl<'a> Pipeline<'a> {
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),
             history: history.clone(),
-            trail: Trail {
-                findings: details.findings.clone(),
-                ..Trail::default()
-            },
+            trail: Trail::default(),
+            schedules: Vec::new(),
+            ignores_metrics: false,
             needs_probe: false,
             lagging: BTreeMap::new(),
         }
@@ -192,7 +190,7 @@ impl<'a> Pipeline<'a> {
         self.history.sleep = Sleep::default();
         self.history.estimated_since.clear();
         self.trail.asked = Asked::Disabled;
-        self.finish(Replicas::ZERO)
+        self.finish(Replicas::ZERO, None)
     }
 
     fn spare_busy_pods(&mut self, wanted: Replicas) -> Replicas {
@@ -206,6 +204,12 @@ impl<'a> Pipeline<'a> {
         self.trail.removal.insert(removal).allowed
     }
 
+    /// Returns the causes that the caller has found for a metric, each with the index of its finding.
+    fn causes_of(&self, metric: &str) -> impl Iterator<Item = (usize, &Cause)> {
+        let findings = self.details.findings.iter().enumerate();
+        findings.filter_map(move |(index, it)| it.is_about(metric).then_some((index, &it.cause)))
+    }
+
     fn direction_to(&self, wanted: Replicas) -> Option<Direction> {
         Direction::between(self.base, wanted)
     }
@@ -217,33 +221,6 @@ impl<'a> Pipeline<'a> {
             self.trail.limits.push(limit);
         }
         allowed
-    }
-
-    fn finish(mut self, desired: Replicas) -> Decision {
-        self.history.last_replicas = Some(self.current);
-        self.history.acting = self.observation.standing == Standing::Acts && self.trail.asked != Asked::Disabled;
-        self.needs_probe |= self.steady_reading_needs_probe();
-        let is_corrected = |finding: &Finding| matches!(finding.cause, Cause::LateSamples { result: Some(_), .. });
-        self.history.has_late_samples = self.details.findings.iter().any(is_corrected);
-        let next_change = if self.needs_probe || desired != self.current {
-            None
-        } else if let Some(removal) = &self.trail.removal {
-            removal.until
-        } else {
-            match (self.next_change(), &self.history.sleep.last_replica) {
-                (None, Some(LastReplica::StaysUntil(until))) if self.trail.limits.is_empty() => Some(*until),
-                (next, _) => next,
-            }
-        };
-        Decision {
-            at: self.now,
-            current: self.current,
-            desired,
-            trail: self.trail,
-            needs_probe: self.needs_probe,
-            next_change,
-            history: self.history,
-        }
     }
 }
 

@@ -38,6 +38,16 @@ impl Finding {
         }
     }
 
+    /// Creates a finding about the whole autoscaler.
+    pub(crate) const fn general(cause: Cause, limit: Option<Rescale>) -> Self {
+        Self {
+            metric: None,
+            cause,
+            since: None,
+            limit,
+        }
+    }
+
     /// Returns whether the finding limits a scale-down, or blocks a scale-up.
     pub(crate) const fn limits_scaling(&self) -> bool {
         self.limit.is_some() || matches!(self.cause, Cause::UnsampledPods { .. })

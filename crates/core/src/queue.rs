@@ -241,10 +241,7 @@ fn adopt_findings(details: &mut Details, load: &QueueLoad) {
             NAME.clone_into(name);
         }
     }
-    findings.push(Finding {
-        metric: None,
-        ..Finding::new(NAME, Cause::Queue(Box::new(*load)))
-    });
+    findings.push(Finding::general(Cause::Queue(Box::new(*load)), None));
     for name in &mut details.infinite {
         if QueuePart::from_name(name).is_some_and(|part| part != QueuePart::JobSecondsFrom) {
             NAME.clone_into(name);

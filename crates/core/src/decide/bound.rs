@@ -5,6 +5,7 @@
 //! Only a scheduled maximum is different: it waits for the scaling policies, rollouts, clock skew and busy pods (R32).
 
 use super::Pipeline;
+use super::check::Checked;
 use crate::decision::{LimitCause, Rescale};
 use crate::history::Sleep;
 use crate::schedule::BoundKind;
@@ -64,12 +65,8 @@ impl Pipeline<'_> {
             return wanted;
         }
         bound.replicas = kept;
-        self.trail.findings.push(Finding {
-            metric: None,
-            cause: Cause::Schedule(bound),
-            since: None,
-            limit: Some(Rescale { from: wanted, to: kept }),
-        });
+        let limit = Some(Rescale { from: wanted, to: kept });
+        self.schedules.push(Finding::general(Cause::Schedule(bound), limit));
         kept
     }
 
@@ -80,21 +77,21 @@ impl Pipeline<'_> {
             return Replicas::ZERO;
         };
         bound.replicas = self.base;
-        self.trail.findings.push(Finding {
-            metric: None,
-            cause: Cause::Schedule(bound),
-            since: None,
-            limit: None,
-        });
+        self.schedules.push(Finding::general(Cause::Schedule(bound), None));
         self.base
+    }
+
+    /// Returns the scheduled maximum, if the target has more replicas than that.
+    pub(super) fn exceeded_maximum(&self) -> Option<Replicas> {
+        let (_, max) = self.details.scheduled.effective_bounds(self.policy.bounds);
+        (self.base > max).then_some(max)
     }
 
     /// Decides for a target that has more replicas than a scheduled maximum allows. The decision does not depend on
     /// metrics, so it needs no probe, and no stabilization window, cooldown or data check delays it.
-    pub(super) fn scale_down_to_schedule(mut self, max: Replicas) -> Decision {
+    pub(super) fn scale_down_to_schedule(mut self, max: Replicas, checked: Option<Checked>) -> Decision {
         self.history.sleep = Sleep::default();
         self.trail.limits.clear();
-        self.trail.findings.retain(|finding| finding.limit.is_none());
         self.note_schedule(BoundKind::Maximum, self.current, max);
         let limited = self.limit_rate(max);
         let unlocked = self.lock_for_target(limited);
@@ -106,7 +103,7 @@ impl Pipeline<'_> {
         Decision {
             needs_probe: false,
             next_change,
-            ..self.finish(allowed)
+            ..self.finish(allowed, checked)
         }
     }
 
@@ -117,11 +114,7 @@ impl Pipeline<'_> {
             BoundKind::Minimum => scheduled.minimum(),
             BoundKind::Maximum => scheduled.maximum(),
         };
-        self.trail.findings.extend(bound.map(|bound| Finding {
-            metric: None,
-            cause: Cause::Schedule(bound.clone()),
-            since: None,
-            limit: Some(Rescale { from, to }),
-        }));
+        let finding = bound.map(|it| Finding::general(Cause::Schedule(it.clone()), Some(Rescale { from, to })));
+        self.schedules.extend(finding);
     }
 }

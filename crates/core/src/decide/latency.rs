@@ -2,31 +2,38 @@
 
 use super::Pipeline;
 use crate::decision::{Basis, MetricStep, Proposal};
-use crate::{Cause, MetricPolicy, Replicas, Target};
+use crate::{Cause, MetricPolicy, Quantity, Replicas};
 
 impl Pipeline<'_> {
-    /// Limits the proposal of each latency whose range is outdated.
-    pub(super) fn limit_latencies(&mut self, steps: &mut [MetricStep]) {
-        if self.history.sleep.is_asleep() {
-            return;
-        }
+    /// Limits the proposal of each latency whose range is outdated. Returns the indices of the ineffective findings.
+    pub(super) fn limit_latencies(&self, steps: &mut [MetricStep]) -> Vec<usize> {
+        let mut ineffective = Vec::new();
         let has_tight_cap = self.has_tight_cap(steps);
         for (metric, step) in self.policy.metrics.iter().zip(steps) {
-            if let (Some(target), Some(proposal)) = (metric.target, step.proposal) {
-                step.proposal = Some(self.limit_latency(metric, target, proposal, has_tight_cap));
+            let found = self.causes_of(&metric.name).find_map(|(index, cause)| match *cause {
+                Cause::OutdatedLatency { recent, may_step } => Some((index, recent, may_step)),
+                _ => None,
+            });
+            if let (Some((index, recent, may_step)), Some(proposal)) = (found, step.proposal) {
+                match self.limit_latency(metric, proposal, recent, may_step, has_tight_cap) {
+                    Some(limited) => step.proposal = Some(limited),
+                    None => ineffective.push(index),
+                }
             }
         }
+        ineffective
     }
 
-    pub(super) fn is_outdated_latency(&self, step: &MetricStep) -> bool {
-        let mut findings = self.trail.findings.iter();
-        findings.any(|it| it.is_about(&step.metric) && matches!(it.cause, Cause::OutdatedLatency { .. }))
+    /// Returns whether a finding that is not among the `ineffective` ones says that the metric's range is outdated.
+    pub(super) fn is_outdated_latency(&self, step: &MetricStep, ineffective: &[usize]) -> bool {
+        let mut causes = self.causes_of(&step.metric);
+        causes.any(|(index, it)| matches!(it, Cause::OutdatedLatency { .. }) && !ineffective.contains(&index))
     }
 
     /// Returns whether the cap is at most twice what the other metrics recommend, plus a tenth for their tolerance.
     fn has_tight_cap(&self, steps: &[MetricStep]) -> bool {
         let Some(cap) = self.details.cap else { return false };
-        let others = steps.iter().filter(|step| !self.is_outdated_latency(step));
+        let others = steps.iter().filter(|step| !self.is_outdated_latency(step, &[]));
         let most = others.filter_map(|step| Some(step.proposal?.replicas.get())).max();
         most.is_some_and(|most| cap.replicas.get() <= most.saturating_mul(22).div_ceil(10))
     }
@@ -36,23 +43,16 @@ impl Pipeline<'_> {
     ///
     /// A tight cap already limits the overshoot, so a latency above twice its target value then waits neither for evidence
     /// nor for pods. A lower one does wait, or a small rise would end at the cap.
+    ///
+    /// Returns `None` if the proposal needs no limit.
     fn limit_latency(
-        &mut self,
+        &self,
         metric: &MetricPolicy,
-        target: Target,
         proposal: Proposal,
+        recent: Option<Quantity>,
+        may_step: bool,
         has_tight_cap: bool,
-    ) -> Proposal {
-        let mut findings = self.trail.findings.iter().enumerate();
-        let found = findings.find_map(|(index, finding)| match finding.cause {
-            Cause::OutdatedLatency { recent, may_step } if finding.is_about(&metric.name) => {
-                Some((index, recent, may_step))
-            }
-            _ => None,
-        });
-        let Some((index, recent, may_step)) = found else {
-            return proposal;
-        };
+    ) -> Option<Proposal> {
         let wanted = if recent.is_some() {
             self.with_replacements(proposal)
         } else {
@@ -60,11 +60,12 @@ impl Pipeline<'_> {
         };
         let skips_wait = has_tight_cap && proposal.ratio.per(Replicas::new(2)).cmp_one().is_gt();
         if wanted <= self.current || skips_wait && recent.is_none() {
-            self.trail.findings.remove(index);
-            return proposal;
+            return None;
         }
         let supported = match recent {
-            Some(recent) => self.with_replacements(self.propose(metric, target, recent)).min(wanted),
+            Some(recent) => self
+                .with_replacements(self.propose(metric, metric.target?, recent))
+                .min(wanted),
             None if may_step => wanted,
             None => self.current,
         };
@@ -74,7 +75,7 @@ impl Pipeline<'_> {
             self.limit_while_unready(supported)
         };
         let awaits_replicas = supported > self.current && allowed <= self.current;
-        Proposal {
+        Some(Proposal {
             replicas: allowed.max(self.current),
             basis: if awaits_replicas {
                 Basis::AwaitsReplicas
@@ -82,7 +83,7 @@ impl Pipeline<'_> {
                 Basis::AboveTarget
             },
             ..proposal
-        }
+        })
     }
 
     /// Returns the replicas of a proposal. Above the target value, they include one for each pod that has failed, which R8

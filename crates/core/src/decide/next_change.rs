@@ -4,30 +4,14 @@ use jiff::Timestamp;
 
 use super::Pipeline;
 use crate::decision::LimitCause;
-use crate::{Cause, Direction, Finding, Limit};
+use crate::{Direction, Limit};
 
 impl Pipeline<'_> {
-    /// Returns the earliest time at which the replica count may change, if known. Notes the limit that ends then, unless
-    /// the trail already has it.
-    pub(super) fn next_change(&mut self) -> Option<Timestamp> {
-        let last = self.last_limit()?;
-        let until = last.until;
-        if !self.trail.limits.contains(&last) {
-            self.trail.findings.push(Finding {
-                metric: None,
-                cause: Cause::LaterLimit(Box::new(last)),
-                since: None,
-                limit: None,
-            });
-        }
-        until
-    }
-
     /// Returns the blocking limit that ends last, if that is known.
     ///
     /// This includes limits that take effect only once the stabilization window has passed. Otherwise the reported time
     /// would move when the window ends.
-    fn last_limit(&self) -> Option<Limit> {
+    pub(super) fn last_limit(&self) -> Option<Limit> {
         let applied = || self.trail.limits.iter().filter(|limit| !limit.cause.is_bound());
         let wanted = applied().next()?.wanted;
         let direction = self.direction_to(wanted)?;

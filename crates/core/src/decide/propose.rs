@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 
 use super::Pipeline;
-use crate::decision::{Basis, Proposal};
-use crate::finding::queue_load;
+use crate::decision::{Basis, MetricStep, Proposal};
+use crate::finding::{Effect, queue_load};
 use crate::queue::{NAME as QUEUE, QueueLoad};
 use crate::ratio::{Ratio, desired_replicas};
-use crate::{Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
+use crate::{Cause, Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
 
 impl Pipeline<'_> {
     /// Returns the proposal for a reading with a value.
@@ -48,6 +48,25 @@ impl Pipeline<'_> {
                 ..living
             },
         }
+    }
+
+    /// Returns whether a cause is a correction (R2, R2a) that leaves the metric's proposal unchanged.
+    pub(super) fn is_ineffective_correction(&self, cause: &Cause, metric: &MetricPolicy, step: &MetricStep) -> bool {
+        let (Some(target), Some(proposal), Some(load)) = (step.target, step.proposal, metric.load(&step.reading))
+        else {
+            return false;
+        };
+        let Effect::Corrects { before, after } = cause.effect() else {
+            // A double count only raises the result, so its failed check matters only for a scale-up.
+            return matches!(cause, Cause::CorrectionFailed(_)) && proposal.replicas <= self.current;
+        };
+        let replicas = |load| self.propose(metric, target, load).replicas;
+        // The numbers in a queue's findings are those of one query, and not slots.
+        if let Some(queue) = self.queue_of(metric) {
+            return replicas(queue.uncorrected_slots) == proposal.replicas;
+        }
+        // Either the proposal does not use the corrected value, or only another correction has changed it.
+        replicas(before) == proposal.replicas || replicas(before) == replicas(after.unwrap_or(load))
     }
 
     /// Returns the proposal for `load`.

@@ -11,8 +11,8 @@ use crate::history::Gap;
 use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
-    Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, MetricPolicy, MetricReading, Observation,
-    Quantity, Question, Reading, Replicas, WhenMissing,
+    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Observation, Quantity,
+    Question, Reading, Replicas, WhenMissing,
 };
 
 /// The combined recommendation of all metrics.
@@ -22,6 +22,8 @@ pub(super) struct Merged {
     /// Whether the target may scale down. That requires a proposal, and Fresh readings from all metrics that are not
     /// ignored.
     pub(super) may_scale_down: bool,
+    /// The indices of the caller's findings that have left a proposal unchanged, although they could have changed it.
+    pub(super) ineffective: Vec<usize>,
 }
 
 /// A metric's reading and, for a per-pod metric, the result of evaluating its pods.
@@ -69,13 +71,22 @@ impl Pipeline<'_> {
             return Merged {
                 proposal: Some(self.propose_without_metrics()),
                 may_scale_down: true,
+                ineffective: Vec::new(),
             };
         }
         let mut steps = Vec::with_capacity(self.policy.metrics.len());
         for metric in &self.policy.metrics {
             steps.push(self.read_one(metric));
         }
-        self.limit_latencies(&mut steps);
+        let mut ineffective = Vec::new();
+        if !self.history.sleep.is_asleep() {
+            for (metric, step) in self.policy.metrics.iter().zip(&steps) {
+                let causes = self.causes_of(&metric.name);
+                let corrections = causes.filter(|(_, cause)| self.is_ineffective_correction(cause, metric, step));
+                ineffective.extend(corrections.map(|(index, _)| index));
+            }
+            ineffective.extend(self.limit_latencies(&mut steps));
+        }
         let names = |name: &String| self.policy.metrics.iter().any(|metric| metric.name == *name);
         self.history.not_fresh_since.retain(|name, _| names(name));
         self.history.gaps.retain(|name, _| names(name));
@@ -86,7 +97,8 @@ impl Pipeline<'_> {
                 continue;
             };
             // On a tie, the first metric in the spec wins, unless the summary of a later one explains more.
-            let explains_more = self.queue_of(&self.policy.metrics[index]).is_some() || self.is_outdated_latency(step);
+            let explains_more =
+                self.queue_of(&self.policy.metrics[index]).is_some() || self.is_outdated_latency(step, &ineffective);
             if best.is_none_or(|(_, most)| proposal > most || proposal == most && explains_more) {
                 best = Some((index, proposal));
             }
@@ -106,13 +118,14 @@ impl Pipeline<'_> {
         Merged {
             proposal,
             may_scale_down: blocker.is_none() && proposal.is_some(),
+            ineffective,
         }
     }
 
     /// Ignores the metrics, as while a schedule switches the target off. Its pods then export no series, and that must
     /// not count as an outage.
     pub(super) fn forget_metrics(&mut self) {
-        self.trail.findings.clear();
+        self.ignores_metrics = true;
         self.history.unread_since = None;
         self.history.not_fresh_since.clear();
         self.history.estimated_since.clear();
@@ -143,18 +156,13 @@ impl Pipeline<'_> {
         // This comes first, because it needs the gap as the previous evaluation left it.
         let (load, part) = self.load_of(metric, &reading);
         self.note_gap(metric, &reading);
-        if self.is_infinite(metric) && !self.history.sleep.is_asleep() {
-            self.trail.findings.push(Finding::new(&metric.name, Cause::Infinite));
-        }
         let proposal = match (metric.target, load) {
             (Some(target), _) if self.history.sleep.is_asleep() && self.is_infinite(metric) => {
                 Some(propose_one(target))
             }
             (Some(target), Some(load)) if self.history.sleep.is_asleep() => Some(propose_from_zero(target, load)),
             (Some(target), Some(load)) => {
-                let proposal = proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading));
-                self.drop_ineffective_corrections(metric, target, load, proposal.replicas);
-                Some(proposal)
+                Some(proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading)))
             }
             (None, _) | (_, None) => None,
         };
@@ -243,8 +251,8 @@ impl Pipeline<'_> {
     /// low (R10).
     fn with_fading_as_young<'p>(&self, metric: &MetricPolicy, pods: &'p [Pod]) -> Cow<'p, [Pod]> {
         let mut pods = Cow::Borrowed(pods);
-        for finding in self.details.findings.iter().filter(|it| it.is_about(&metric.name)) {
-            if let Cause::FadingRates { pods: fading, .. } = &finding.cause {
+        for (_, cause) in self.causes_of(&metric.name) {
+            if let Cause::FadingRates { pods: fading, .. } = cause {
                 for pod in pods.to_mut().iter_mut().filter(|pod| fading.contains(&pod.name)) {
                     pod.started = None;
                 }
@@ -255,9 +263,8 @@ impl Pipeline<'_> {
 
     /// Returns the load that a reading represents, and the reading's role in the decision.
     fn load_of(&mut self, metric: &MetricPolicy, reading: &Reading) -> (Option<Quantity>, Part) {
-        let may_lack_samples = |finding: &Finding| finding.is_about(&metric.name) && finding.cause.may_lack_samples();
-        let is_absent =
-            matches!(reading, Reading::Missing { .. }) && !self.details.findings.iter().any(may_lack_samples);
+        let may_lack_samples = self.causes_of(&metric.name).any(|(_, it)| it.may_lack_samples());
+        let is_absent = matches!(reading, Reading::Missing { .. }) && !may_lack_samples;
         if is_absent && metric.when_missing == WhenMissing::Ignore {
             self.note_ignored(&metric.name);
             return (None, Part::Ignored);
@@ -305,13 +312,10 @@ impl Pipeline<'_> {
     /// If a query cannot be probed, a gap of more than two intervals blocks scaling down for one lookback afterwards. A
     /// failed request counts as a gap only if the source was down.
     fn note_gap(&mut self, metric: &MetricPolicy, reading: &Reading) {
-        let lacks_part = |finding: &Finding| {
-            finding.is_about(&metric.name)
-                && matches!(finding.cause, Cause::UnusableQueuePart(_, Reading::Missing { .. }))
-        };
+        let is_missing_part = |cause: &Cause| matches!(cause, Cause::UnusableQueuePart(_, Reading::Missing { .. }));
         match reading {
             Reading::Missing { .. } => self.begin_gap(metric, Gap::Since(self.now)),
-            Reading::Partial { .. } if self.details.findings.iter().any(lacks_part) => {
+            Reading::Partial { .. } if self.causes_of(&metric.name).any(|(_, it)| is_missing_part(it)) => {
                 self.begin_gap(metric, Gap::Since(self.now));
             }
             // A source that is down may not have scraped its targets either.

@@ -97,7 +97,7 @@ impl Pipeline<'_> {
 
     /// Records the recommendation in the stabilization windows and returns it. If no metric made a proposal, the
     /// recommendation is the current count.
-    pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: Estimate) -> Replicas {
+    pub(super) fn remember(&mut self, stored: &History, merged: &Merged, estimate: &Estimate) -> Replicas {
         let recommended = merged.proposal.unwrap_or(self.current).max(estimate.window_floor);
         let entry = if merged.may_scale_down {
             self.entry_from_usable_data(stored, recommended, estimate)
@@ -110,7 +110,7 @@ impl Pipeline<'_> {
         recommended
     }
 
-    fn entry_from_usable_data(&self, stored: &History, recommended: Replicas, estimate: Estimate) -> Entry {
+    fn entry_from_usable_data(&self, stored: &History, recommended: Replicas, estimate: &Estimate) -> Entry {
         let at_least = estimate.window_floor.max(self.scheduled_minimum());
         let replicas = self.without_removed_pods(stored, recommended).max(at_least);
         if self.history.had_outage {
@@ -137,7 +137,7 @@ impl Pipeline<'_> {
     }
 
     /// Returns the entry while a metric blocks scaling down. `recommended` is then at least the current count (R14).
-    fn entry_while_blocked(&self, recommended: Replicas, estimate: Estimate) -> Entry {
+    fn entry_while_blocked(&self, recommended: Replicas, estimate: &Estimate) -> Entry {
         let replicas = recommended.max(self.scheduled_minimum());
         if replicas > self.current || !self.is_brief_failure() {
             return Entry::New(replicas);

@@ -1,5 +1,6 @@
 //! Postpones a decision until the caller has probed whether the data is recent and complete (R1, R2).
 
+use super::check::Checked;
 use super::{Pipeline, read};
 use crate::{Decision, History, Replicas};
 
@@ -28,7 +29,7 @@ impl Pipeline<'_> {
     }
 
     /// Holds the replica count, and asks the caller to decide again after a probe.
-    pub(super) fn request_probe(mut self, stored: &History) -> Decision {
+    pub(super) fn request_probe(mut self, stored: &History, checked: Checked) -> Decision {
         self.needs_probe = true;
         // Keep the start times of the estimates and holds, because only a probe can show that the data is back.
         self.history.estimated_since.clone_from(&stored.estimated_since);
@@ -38,6 +39,6 @@ impl Pipeline<'_> {
             }
         }
         let held = self.base;
-        self.finish(held)
+        self.finish(held, Some(checked))
     }
 }

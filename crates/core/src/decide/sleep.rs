@@ -46,12 +46,12 @@ impl Pipeline<'_> {
         if scheduled.is_off() {
             self.forget_metrics();
             self.note_schedule(BoundKind::Maximum, self.current, Replicas::ZERO);
-            return self.finish(Replicas::ZERO);
+            return self.finish(Replicas::ZERO, None);
         }
         let (min, _) = scheduled.effective_bounds(bounds);
         if scheduled.minimum_replicas(bounds) == min {
             self.note_schedule(BoundKind::Minimum, self.current, min);
-            return self.finish(min);
+            return self.finish(min, None);
         }
         if bounds.lowest() > Replicas::ZERO {
             if min < bounds.min() {
@@ -61,21 +61,21 @@ impl Pipeline<'_> {
                 from: self.current,
                 to: min,
             });
-            return self.finish(min);
+            return self.finish(min, None);
         }
         // A schedule removes the last replica without checking that a metric could wake the target. So start one
         // replica, and let the usual rule decide whether it can go.
         let least = Replicas::new(self.details.was_switched_off.into());
         let wanted = self.read_and_merge().proposal.unwrap_or(Replicas::ZERO).max(least);
         if wanted == Replicas::ZERO {
-            return self.finish(wanted);
+            return self.finish(wanted, None);
         }
         self.history
             .shrink
             .record(wanted, self.now, self.policy.scale_down.window);
         let bounded = self.bound(wanted);
         let first = self.first_step(bounded);
-        self.finish(first)
+        self.finish(first, None)
     }
 
     /// Limits the scale-up from zero to what the rate policies of type `Pods` allow. Without such a policy, the limit
@@ -184,10 +184,6 @@ impl Pipeline<'_> {
             return stable;
         }
         self.trail.limits.clear();
-        // Unready replicas do not hide work, because a metric shows it even without pods.
-        self.trail
-            .findings
-            .retain(|it| !it.cause.is_about_unready_or_new_pods());
         self.history.sleep.last_replica = Some(LastReplica::Goes);
         Replicas::ZERO
     }

@@ -14,58 +14,70 @@ use crate::finding::{Effect, Unready};
 use crate::ratio::Ratio;
 use crate::{Cause, Finding, Quantity, Replicas, TargetKind};
 
+/// The effect of the strictest finding about unready or new pods.
+pub(super) struct UnreadyLock {
+    /// The fewest replicas that the pods allow.
+    pub(super) floor: Replicas,
+    pub(super) finding: Finding,
+    /// Whether the finding also explains why pods of its metric lack data.
+    explains_missing_pods: bool,
+}
+
+impl UnreadyLock {
+    /// Returns whether the lock makes a finding about pods without data redundant.
+    pub(super) fn explains(&self, finding: &Finding) -> bool {
+        self.explains_missing_pods && finding.metric == self.finding.metric
+    }
+}
+
 impl Pipeline<'_> {
-    /// Returns the fewest replicas that unready and new pods allow.
-    pub(super) fn floor_for_unready_replicas(&mut self, merged: &Merged, estimate: Estimate) -> Replicas {
+    /// Returns the lock, if unready or new pods limit a scale-down or are a fault.
+    pub(super) fn unready_lock(
+        &self,
+        merged: &Merged,
+        estimate: &Estimate,
+        findings: &[Finding],
+    ) -> Option<UnreadyLock> {
         let proposal = merged.proposal.unwrap_or(self.current);
-        let Some((floor, mut finding)) = self.take_strictest_finding(proposal) else {
-            return Replicas::ZERO;
+        let rollout = self.unfinished_rollout();
+        let candidates = rollout.iter().chain(findings);
+        let floors = candidates.filter_map(|it| Some((self.floor_of(it, proposal)?, it)));
+        // Of equal floors, the first wins, so that an unfinished rollout is named.
+        let (floor, strictest) = floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_readiness_fault())))?;
+        let is_fault = strictest.cause.is_readiness_fault();
+        let mut lock = UnreadyLock {
+            floor: Replicas::ZERO,
+            finding: strictest.clone(),
+            explains_missing_pods: false,
         };
         // While a metric is unusable, it is unknown whether the lock would apply. Stuck pods may be the cause.
         if !merged.may_scale_down {
-            if finding.cause.is_readiness_fault() {
-                self.trail.findings.push(finding);
-            }
-            return Replicas::ZERO;
+            return is_fault.then_some(lock);
         }
         let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
         // An outage is reported even if unready pods already count as fully loaded, as they do with `perPod` (R10).
-        let is_outage = finding.cause == Cause::MostlyUnready { is_outage: true };
+        let is_outage = strictest.cause == Cause::MostlyUnready { is_outage: true };
         if floor <= min || proposal > self.current || floor <= proposal.max(estimate.floor) && !is_outage {
-            return Replicas::ZERO;
+            return None;
         }
-        // Pods that crash or whose node is down also lack data. One finding is enough, unless that would hide a fault.
-        if estimate.is_brief || finding.cause.is_readiness_fault() {
-            let findings = &mut self.trail.findings;
-            findings.retain(|it| it.metric != finding.metric || it.cause.missing_pods().is_none());
-        }
-        finding.limit = Some(Rescale {
+        lock.floor = floor;
+        lock.finding.limit = Some(Rescale {
             from: proposal,
             to: floor,
         });
-        self.trail.findings.push(finding);
-        floor
+        // Pods that crash or whose node is down also lack data. One finding is enough, unless that would hide a fault.
+        lock.explains_missing_pods = estimate.is_brief || is_fault;
+        Some(lock)
     }
 
     /// Records an outage until its lock has ended.
-    pub(super) fn note_outage(&mut self, merged: &Merged) {
-        let findings = &self.trail.findings;
+    pub(super) fn record_outage(&mut self, merged: &Merged, findings: &[Finding]) {
         let has = |is_outage| findings.iter().any(|it| it.cause == Cause::MostlyUnready { is_outage });
         if has(true) {
             self.history.had_outage = true;
         } else if merged.may_scale_down && !has(false) {
             self.history.had_outage = false;
         }
-    }
-
-    /// Removes the findings about unready and new pods from the trail, and returns the one with the highest floor.
-    fn take_strictest_finding(&mut self, proposal: Replicas) -> Option<(Replicas, Finding)> {
-        let mut taken = Vec::from_iter(self.unfinished_rollout());
-        let findings = &mut self.trail.findings;
-        taken.extend(findings.extract_if(.., |it| it.cause.is_about_unready_or_new_pods()));
-        let floors = taken.into_iter().map(|it| (self.floor_of(&it, proposal), it));
-        // Of equal floors, the first wins, so that an unfinished rollout is named.
-        floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_readiness_fault())))
     }
 
     /// Reports the unready replicas of a rollout that no longer blocks scaling down, whatever the kind of metric.
@@ -81,21 +93,23 @@ impl Pipeline<'_> {
         Some(Finding::new(metric, Cause::UnfinishedRollout { unready }))
     }
 
-    fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Replicas {
-        let Some(step) = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric)) else {
-            return Replicas::ZERO;
-        };
+    /// Returns the fewest replicas that a finding allows, or `None` if it does not concern unready or new pods.
+    fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Option<Replicas> {
         let Effect::Limits(pods) = finding.cause.effect() else {
-            return Replicas::ZERO;
+            return None;
+        };
+        let Some(step) = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric)) else {
+            return Some(Replicas::ZERO);
         };
         let floor = match (pods, self.load_in_replicas(step)) {
-            (Unready::Most, _) => return self.current,
+            (Unready::Most, _) => self.current.get(),
             (Unready::Kept(count), _) => self.floor_with_unready(proposal, count),
             (Unready::Few(count), Some(load)) => {
-                if !self.are_too_many(self.current.saturating_sub(count), load, proposal) {
-                    return self.current;
+                if self.are_too_many(self.current.saturating_sub(count), load, proposal) {
+                    self.floor_with_unready(proposal, self.kept_unready_replicas(step))
+                } else {
+                    self.current.get()
                 }
-                self.floor_with_unready(proposal, self.kept_unready_replicas(step))
             }
             (Unready::New { percent }, Some(load)) => {
                 let measured = 100_u32.saturating_sub(percent).max(1);
@@ -103,7 +117,7 @@ impl Pipeline<'_> {
             }
             (Unready::Few(_) | Unready::New { .. }, None) => 0,
         };
-        Replicas::new(floor).min(self.current)
+        Some(Replicas::new(floor).min(self.current))
     }
 
     /// Returns the replicas that a metric's load needs, before rounding. With `perPod`, it is the load of all pods.
