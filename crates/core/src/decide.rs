@@ -28,7 +28,6 @@ mod finish;
 mod latency;
 mod limit_rate;
 mod lock;
-mod next_change;
 mod propose;
 mod read;
 mod remember;
@@ -135,9 +134,7 @@ struct Pipeline<'a> {
     policy: &'a Policy,
     observation: &'a Observation,
     details: &'a Details,
-    startup: Option<Startup>,
-    leaver: Option<&'a str>,
-    has_old_replica_set: bool,
+    transitions: Transitions<'a>,
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
@@ -170,9 +167,7 @@ impl<'a> Pipeline<'a> {
             policy,
             observation,
             details,
-            startup: transitions.startup,
-            leaver: transitions.leaver,
-            has_old_replica_set: transitions.has_old_replica_set,
+            transitions,
             now,
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),

@@ -85,6 +85,6 @@ impl Pipeline<'_> {
         let is_settled = pod
             .ready
             .is_some_and(|ready| ready.status == Some(true) && self.now.duration_since(ready.since) >= FAULT_DELAY);
-        is_settled && !pod.terminating && self.leaver != Some(&pod.name) && !samples.contains_key(&pod.name)
+        is_settled && !pod.terminating && self.transitions.leaver != Some(&pod.name) && !samples.contains_key(&pod.name)
     }
 }

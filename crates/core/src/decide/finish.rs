@@ -1,10 +1,12 @@
-//! Builds the decision, and chooses the findings that its trail reports.
+//! Builds the decision: the findings that its trail reports, and the time at which a delayed change can happen (R24).
+
+use jiff::Timestamp;
 
 use super::Pipeline;
 use super::check::Checked;
 use crate::decision::Asked;
 use crate::history::LastReplica;
-use crate::{Cause, Decision, Finding, Replicas, Standing};
+use crate::{Cause, Decision, Direction, Finding, Limit, LimitCause, Replicas, Standing};
 
 impl Pipeline<'_> {
     /// Returns the decision. `checked` is `None` if the target is at zero replicas, or a schedule switches it off.
@@ -24,7 +26,7 @@ impl Pipeline<'_> {
         if !needs_probe && desired == self.current {
             if let Some(removal) = &self.trail.removal {
                 next_change = removal.until;
-            } else if let Some(last) = self.last_limit() {
+            } else if let Some(last) = self.latest_limit() {
                 next_change = last.until;
                 if !self.trail.limits.contains(&last) {
                     findings.push(Finding::general(Cause::LaterLimit(Box::new(last)), None));
@@ -72,5 +74,40 @@ impl Pipeline<'_> {
             reported.retain(|finding| finding.limit.is_none());
         }
         reported
+    }
+
+    /// Returns the blocking limit that ends last, if that is known.
+    ///
+    /// This includes limits that take effect only once the stabilization window has passed. Otherwise the reported time
+    /// would move when the window ends.
+    fn latest_limit(&self) -> Option<Limit> {
+        let applied = || self.trail.limits.iter().filter(|limit| !limit.cause.is_bound());
+        let wanted = applied().next()?.wanted;
+        let direction = self.direction_to(wanted)?;
+        let hold = |cause, until| Limit {
+            wanted,
+            allowed: self.base,
+            cause,
+            until,
+        };
+        let length = self.cooldown(direction);
+        let cooldown = self
+            .cooldown_end(direction)
+            .map(|end| hold(LimitCause::Cooldown { direction, length }, Some(end)));
+        let lock = match direction {
+            Direction::Up => None,
+            Direction::Down => self.scale_down_lock().map(|(cause, until)| hold(cause, until)),
+        };
+        // A limit that only makes the change smaller does not delay it.
+        let blocking = applied().filter(|limit| limit.allowed == self.base);
+        // An unknown end counts as the latest, and makes the result unknown.
+        let all = cooldown.iter().chain(&lock).chain(blocking);
+        let last = all.max_by_key(|limit| limit.until.unwrap_or(Timestamp::MAX))?;
+        let until = self.budget_available_at(direction, last.until?);
+        Some(if until == last.until {
+            last.clone()
+        } else {
+            hold(self.rate_cause(direction), until)
+        })
     }
 }

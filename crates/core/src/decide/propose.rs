@@ -119,7 +119,7 @@ impl Pipeline<'_> {
     /// Returns the replicas that are Ready or have been. If none is known to have been Ready, all count. All also count
     /// until the progress deadline of a scale-up, because a starting pod may report 0 and lower a mean.
     pub(super) fn started_replicas(&self) -> Replicas {
-        let Some(startup) = self.startup else {
+        let Some(startup) = self.transitions.startup else {
             return self.current;
         };
         let may_be_starting = self
@@ -148,7 +148,7 @@ impl Pipeline<'_> {
             // (R18).
             Some(ready) => {
                 let ready = ready.min(self.current);
-                let lost = self.history.readiness.lost(self.settling(metric), self.now);
+                let lost = self.history.readiness.lost(self.settling_time(metric), self.now);
                 let proposal = if ready == Replicas::ZERO {
                     ratio.times_ceil(lost)
                 } else {

@@ -11,8 +11,8 @@ use crate::history::Gap;
 use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
-    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Observation, Quantity,
-    Question, Reading, Replicas, WhenMissing,
+    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity, Question,
+    Reading, Replicas, WhenMissing,
 };
 
 /// The combined recommendation of all metrics.
@@ -46,25 +46,7 @@ impl EvaluatedMetric {
     }
 }
 
-/// Returns whether any reading still needs a probe before it may cause a change.
-pub(super) fn any_unprobed(observation: &Observation) -> bool {
-    observation.readings.iter().any(|metric| metric.reading.is_unprobed())
-}
-
 impl Pipeline<'_> {
-    /// Returns whether a reading needs a probe even though it recommends no change.
-    ///
-    /// There are two cases. A rate over late samples is too low, and the probe corrects it (R2). A 0 might come from
-    /// `or vector(0)`. If the probe cannot confirm such a 0, the idle timer must stop or the fallback must start (R4).
-    pub(super) fn steady_reading_needs_probe(&self) -> bool {
-        let relies_on_zero = self.history.sleep.idle_since.is_some() || self.policy.fallback.is_some();
-        let may_be_constant = |metric: &MetricReading| {
-            metric.reading.value() == Some(Quantity::ZERO) && self.details.with_constant.contains(&metric.name)
-        };
-        let mut unprobed = self.observation.readings.iter().filter(|it| it.reading.is_unprobed());
-        unprobed.any(|metric| self.history.has_late_samples || relies_on_zero && may_be_constant(metric))
-    }
-
     pub(super) fn read_and_merge(&mut self) -> Merged {
         if self.policy.metrics.is_empty() {
             self.forget_metrics();
@@ -104,16 +86,16 @@ impl Pipeline<'_> {
             }
         }
         let blocker = steps.iter().find_map(blocker_of);
-        let counted = steps.iter().any(|step| step.part != Part::Ignored);
+        let has_counted_metric = steps.iter().any(|step| step.part != Part::Ignored);
         self.trail.metrics = steps;
         let proposal = match best {
             Some((winner, proposal)) => {
                 self.end_fallback();
                 let proposal = self.cap(proposal);
                 self.trail.asked = Asked::Merged { winner, proposal };
-                Some(self.never_below_current(proposal, blocker.as_ref()))
+                Some(self.hold_if_blocked(proposal, blocker.as_ref()))
             }
-            None => self.handle_outage(counted),
+            None => self.propose_while_unread(has_counted_metric),
         };
         Merged {
             proposal,
@@ -149,7 +131,7 @@ impl Pipeline<'_> {
             proposal,
             pods,
             lags_until,
-        } = self.read_pods(metric);
+        } = self.evaluate_metric(metric);
         if let Some(until) = lags_until {
             self.lagging.insert(metric.name.clone(), until);
         }
@@ -180,7 +162,7 @@ impl Pipeline<'_> {
     ///
     /// The reading is Missing if no relevant pod has a sample. If the caller supplied no reading, that is an internal
     /// failure, not missing data.
-    fn read_pods(&self, metric: &MetricPolicy) -> EvaluatedMetric {
+    fn evaluate_metric(&self, metric: &MetricPolicy) -> EvaluatedMetric {
         let found = self.observation.readings.iter().find(|found| found.name == metric.name);
         let Some(MetricReading { name: _, reading, pods }) = found else {
             return EvaluatedMetric::only(Reading::Failed(Failure::of(FailureClass::Internal)));
@@ -199,7 +181,7 @@ impl Pipeline<'_> {
         };
         let mut pods = self.with_fading_as_young(metric, pods);
         let mut samples = Cow::Borrowed(samples);
-        if let Some(leaver) = self.leaver
+        if let Some(leaver) = self.transitions.leaver
             && !is_missing
         {
             treat_leaver_as_ready(leaver, pods.to_mut(), samples.to_mut(), self.now);
@@ -368,7 +350,7 @@ impl Pipeline<'_> {
         self.policy.brief_gap_cutoff(self.now)
     }
 
-    fn never_below_current(&mut self, proposal: Replicas, blocker: Option<&LimitCause>) -> Replicas {
+    fn hold_if_blocked(&mut self, proposal: Replicas, blocker: Option<&LimitCause>) -> Replicas {
         let Some(cause) = blocker.cloned() else {
             return proposal;
         };
@@ -382,8 +364,8 @@ impl Pipeline<'_> {
 
     /// Handles the case that no metric made a proposal. Returns the fallback count once it applies, and never scales
     /// down.
-    fn handle_outage(&mut self, counted: bool) -> Option<Replicas> {
-        if !counted {
+    fn propose_while_unread(&mut self, has_counted_metric: bool) -> Option<Replicas> {
+        if !has_counted_metric {
             // Every metric is missing and has `whenMissing: Ignore`, so this is not an outage.
             self.end_fallback();
             return None;
@@ -433,7 +415,7 @@ impl Pipeline<'_> {
     }
 
     /// Returns how long new replicas take to affect the metric.
-    pub(super) fn settling(&self, metric: &MetricPolicy) -> SignedDuration {
+    pub(super) fn settling_time(&self, metric: &MetricPolicy) -> SignedDuration {
         metric.look_back.duration() + self.policy.growth_settle.duration()
     }
 
@@ -441,7 +423,7 @@ impl Pipeline<'_> {
         self.history
             .changes
             .last_growth()?
-            .checked_add(self.settling(metric))
+            .checked_add(self.settling_time(metric))
             .ok()
             .filter(|until| *until > self.now)
     }
@@ -449,12 +431,9 @@ impl Pipeline<'_> {
 
 /// Returns the reason why a metric blocks scaling down, if it does.
 fn blocker_of(step: &MetricStep) -> Option<LimitCause> {
-    match step.part {
-        Part::BlocksShrink { since } => Some(LimitCause::MetricNotFresh {
-            metric: step.metric.clone(),
-            reading: step.reading.clone(),
-            since,
-        }),
-        Part::Counts | Part::AssumedZero | Part::Ignored => None,
-    }
+    Some(LimitCause::MetricNotFresh {
+        since: step.blocks_since()?,
+        metric: step.metric.clone(),
+        reading: step.reading.clone(),
+    })
 }

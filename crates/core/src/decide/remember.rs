@@ -14,7 +14,7 @@ use crate::ratio::Ratio;
 use crate::{Cause, Change, ChangeCause, History, MetricPolicy, Replicas, Standing};
 
 /// What an evaluation adds to the scale-down window.
-enum Entry {
+enum WindowEntry {
     /// This recommendation.
     New(Replicas),
     /// The previous recommendation again, or this count if that is higher.
@@ -46,10 +46,7 @@ impl Pipeline<'_> {
             } else {
                 ChangeCause::Activation
             };
-            self.note(from, cause);
-            self.history
-                .shrink
-                .hold(self.current, self.now, self.policy.scale_down.window);
+            self.record_change(from, cause);
         } else if acts && !was_acting {
             self.start_acting();
         }
@@ -58,13 +55,10 @@ impl Pipeline<'_> {
 
     /// Records that the autoscaler starts or resumes scaling, which restarts the scale-down window and cooldown.
     pub(super) fn start_acting(&mut self) {
-        self.note(self.current, ChangeCause::Activation);
-        self.history
-            .shrink
-            .hold(self.current, self.now, self.policy.scale_down.window);
+        self.record_change(self.current, ChangeCause::Activation);
     }
 
-    fn note(&mut self, from: Replicas, cause: ChangeCause) {
+    fn record_change(&mut self, from: Replicas, cause: ChangeCause) {
         self.history.sleep.idle_since = None;
         let change = Change {
             from,
@@ -73,6 +67,9 @@ impl Pipeline<'_> {
             cause,
         };
         self.history.changes.record(change, horizon(self.policy));
+        self.history
+            .shrink
+            .hold(self.current, self.now, self.policy.scale_down.window);
     }
 
     /// Fills the windows after an interruption, using the current count for the missed recommendations (R16).
@@ -110,20 +107,20 @@ impl Pipeline<'_> {
         recommended
     }
 
-    fn entry_from_usable_data(&self, stored: &History, recommended: Replicas, estimate: &Estimate) -> Entry {
+    fn entry_from_usable_data(&self, stored: &History, recommended: Replicas, estimate: &Estimate) -> WindowEntry {
         let at_least = estimate.window_floor.max(self.scheduled_minimum());
         let replicas = self.without_removed_pods(stored, recommended).max(at_least);
         if self.history.had_outage {
             // Clients may need longer than the lock to return, so a whole window follows it.
-            return Entry::New(replicas.max(self.current));
+            return WindowEntry::New(replicas.max(self.current));
         }
         if replicas <= self.current && self.trail.metrics.iter().any(has_assumed_load) {
             let (measured, is_complete) = self.without_assumed_load();
             let measured = measured.max(at_least).min(replicas);
             if is_complete {
-                return Entry::New(measured);
+                return WindowEntry::New(measured);
             }
-            return Entry::Previous {
+            return WindowEntry::Previous {
                 at_least: Some(measured),
             };
         }
@@ -131,23 +128,23 @@ impl Pipeline<'_> {
         let may_have_surge = self.is_rolling_out() && self.policy.has_value_target();
         if (estimate.is_brief || may_have_surge) && replicas <= self.current {
             let at_least = Some(replicas);
-            return Entry::Previous { at_least };
+            return WindowEntry::Previous { at_least };
         }
-        Entry::New(replicas)
+        WindowEntry::New(replicas)
     }
 
     /// Returns the entry while a metric blocks scaling down. `recommended` is then at least the current count (R14).
-    fn entry_while_blocked(&self, recommended: Replicas, estimate: &Estimate) -> Entry {
+    fn entry_while_blocked(&self, recommended: Replicas, estimate: &Estimate) -> WindowEntry {
         let replicas = recommended.max(self.scheduled_minimum());
         if replicas > self.current || !self.is_brief_failure() {
-            return Entry::New(replicas);
+            return WindowEntry::New(replicas);
         }
         // The remaining data can show that the load has risen.
         let at_least = match self.trail.asked {
             Asked::Merged { proposal, .. } => Some(proposal.max(estimate.window_floor)),
             Asked::Nothing | Asked::Disabled | Asked::Unread { .. } => None,
         };
-        Entry::Previous { at_least }
+        WindowEntry::Previous { at_least }
     }
 
     /// Returns the scheduled minimum. It counts as a recommendation, so that the window applies when it ends (R32).
@@ -155,12 +152,12 @@ impl Pipeline<'_> {
         self.details.scheduled.minimum_replicas(self.policy.bounds)
     }
 
-    fn record_in_scale_down_window(&mut self, entry: &Entry) {
+    fn record_in_scale_down_window(&mut self, entry: &WindowEntry) {
         let window = self.policy.scale_down.window;
         let runs = &mut self.history.shrink;
         match *entry {
-            Entry::New(replicas) => runs.record(replicas, self.now, window),
-            Entry::Previous { at_least } => {
+            WindowEntry::New(replicas) => runs.record(replicas, self.now, window),
+            WindowEntry::Previous { at_least } => {
                 runs.extend_open_to(self.now);
                 if let Some(replicas) = at_least
                     && runs.as_slice().last().is_none_or(|previous| previous.max < replicas)
@@ -244,7 +241,7 @@ impl Pipeline<'_> {
                 Some(ready) => Some(ready.since),
                 None => pod.started,
             };
-            ready_since.is_none_or(|since| self.now.duration_since(since) < self.settling(metric))
+            ready_since.is_none_or(|since| self.now.duration_since(since) < self.settling_time(metric))
         };
         let pods = self.observation.pods.iter().flatten();
         pods.filter(|pod| pod.phase == PodPhase::Running && pod.started.is_some() && !pod.terminating)

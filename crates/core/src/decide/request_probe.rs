@@ -1,8 +1,8 @@
 //! Postpones a decision until the caller has probed whether the data is recent and complete (R1, R2).
 
+use super::Pipeline;
 use super::check::Checked;
-use super::{Pipeline, read};
-use crate::{Decision, History, Replicas};
+use crate::{Decision, History, MetricReading, Quantity, Replicas};
 
 impl Pipeline<'_> {
     /// Returns whether the decision would rest on unchecked data. `stored` is the history before this decision, and
@@ -24,8 +24,21 @@ impl Pipeline<'_> {
         // The window keeps a higher recommendation, which may come from the samples of removed pods (R2a).
         let may_be_doubled = wanted > self.limit_after_removal(stored);
         let matters = bounded != self.base || is_idle || counts_down_again || is_learned || may_be_doubled;
-        let is_unverified = matters && read::any_unprobed(self.observation);
+        let is_unverified = matters && self.observation.readings.iter().any(|it| it.reading.is_unprobed());
         is_unverified || (is_idle && self.would_wake().is_none())
+    }
+
+    /// Returns whether a reading needs a probe even though it recommends no change.
+    ///
+    /// There are two cases. A rate over late samples is too low, and the probe corrects it (R2). A 0 might come from
+    /// `or vector(0)`. If the probe cannot confirm such a 0, the idle timer must stop or the fallback must start (R4).
+    pub(super) fn steady_reading_needs_probe(&self) -> bool {
+        let relies_on_zero = self.history.sleep.idle_since.is_some() || self.policy.fallback.is_some();
+        let may_be_constant = |metric: &MetricReading| {
+            metric.reading.value() == Some(Quantity::ZERO) && self.details.with_constant.contains(&metric.name)
+        };
+        let mut unprobed = self.observation.readings.iter().filter(|it| it.reading.is_unprobed());
+        unprobed.any(|metric| self.history.has_late_samples || relies_on_zero && may_be_constant(metric))
     }
 
     /// Holds the replica count, and asks the caller to decide again after a probe.

@@ -134,7 +134,7 @@ impl Pipeline<'_> {
     /// Returns the progress deadline of a woken target, while none of its pods has been Ready. The idle time begins
     /// only then, because otherwise a pod that starts slowly would never serve the work that woke it.
     fn startup_deadline(&self) -> Option<Timestamp> {
-        let startup = self.startup.filter(|it| it.started == Replicas::ZERO)?;
+        let startup = self.transitions.startup.filter(|it| it.started == Replicas::ZERO)?;
         let mut changes = self.history.changes.as_slice().iter();
         let woken = changes.rfind(|change| change.from == Replicas::ZERO)?.at;
         let deadline = woken.checked_add(startup.progress_deadline).ok()?;

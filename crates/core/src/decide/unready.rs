@@ -86,7 +86,7 @@ impl Pipeline<'_> {
             return None;
         };
         let unready = self.current.saturating_sub(self.observation.ready?);
-        if !self.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
+        if !self.transitions.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
             return None;
         }
         let metric = &self.trail.metrics[winner].metric;
@@ -155,7 +155,7 @@ impl Pipeline<'_> {
     /// Returns the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead. With
     /// `perPod`, the proposal already includes those that run.
     fn kept_unready_replicas(&self, step: &MetricStep) -> Replicas {
-        let Some(startup) = self.startup.filter(|it| !it.removes_unready_first) else {
+        let Some(startup) = self.transitions.startup.filter(|it| !it.removes_unready_first) else {
             return Replicas::ZERO;
         };
         let unready = startup

@@ -8,12 +8,10 @@ use crate::{Cause, Decision, Replicas};
 
 /// Returns the summary of a target that stays at zero replicas, or `None` for any other target.
 pub(super) fn summary(decision: &Decision) -> Option<String> {
-    let since = decision
-        .history
-        .sleep
-        .since
-        .filter(|_| decision.desired == Replicas::ZERO);
-    let since = time(since?);
+    if decision.desired != Replicas::ZERO {
+        return None;
+    }
+    let since = time(decision.history.sleep.since?);
     if let Some(schedule) = super::scheduled(decision) {
         return Some(format!("asleep since {since}: {schedule}"));
     }
@@ -47,10 +45,10 @@ pub(super) fn after_schedule(decision: &Decision) -> Option<String> {
 /// Describes a decision to scale to zero because there is no work. Returns `None` for any other decision.
 pub(super) fn idle(decision: &Decision) -> Option<String> {
     let sleep = &decision.history.sleep;
-    let since = sleep
-        .idle_since
-        .filter(|_| sleep.last_replica == Some(LastReplica::Goes))?;
-    Some(format!("scaling to zero, no work since {}", time(since)))
+    if sleep.last_replica != Some(LastReplica::Goes) {
+        return None;
+    }
+    Some(format!("scaling to zero, no work since {}", time(sleep.idle_since?)))
 }
 
 /// Explains why the last replica stays although there is no work and `minReplicas` is 0.
