@@ -3,15 +3,11 @@
 //! An evaluation borrows `memory` and `pods`, a status write borrows `status`, and a membership check borrows
 //! [`MembershipParts`].
 
-pub(crate) mod busy_pods;
 pub(crate) mod data_checks;
 pub(crate) mod latency;
-pub(crate) mod membership;
-pub(crate) mod membership_parts;
 pub(crate) mod memory;
 pub(crate) mod outdated_crd;
 pub(crate) mod queue_entry;
-pub(crate) mod rebalance;
 pub(crate) mod scale_attempt;
 pub(crate) mod spec;
 pub(crate) mod status;
@@ -29,20 +25,20 @@ use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
-use self::busy_pods::BusyPodsState;
 use self::data_checks::DataChecksState;
-use self::membership::MembershipState;
-use self::membership_parts::{CheckOutcome, MembershipParts};
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
-use self::rebalance::RebalanceState;
 use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
+use crate::busy_pods::state::BusyPodsState;
 use crate::clock::{Clock, Correction};
 use crate::forecasts::Forecasts;
+use crate::membership::state::MembershipState;
+use crate::membership::state::parts::{CheckOutcome, MembershipParts};
+use crate::membership::state::rebalance::RebalanceState;
 use crate::sources::Sources;
 use crate::workload::pods::TargetPods;
 

@@ -1,11 +1,10 @@
 //! Computes a target's desired replicas from the target and its metrics. Writes nothing to the cluster.
 
-pub(crate) mod busy_pods;
 pub(crate) mod data_checks;
 pub(crate) mod decide;
 pub(crate) mod histories;
 pub(crate) mod latency;
-mod limiting_query;
+pub(crate) mod limiting_query;
 pub(crate) mod observe;
-mod query_deadline;
+pub(crate) mod query_deadline;
 pub(crate) mod read;

@@ -9,12 +9,14 @@
 mod controller;
 mod reconcile;
 
-// The steps of an evaluation, and the operations of `spec.membership`.
+// The steps of an evaluation.
 mod act;
-mod busy_pods;
 mod evaluate;
-mod membership;
 mod report;
+
+// The features with their own state, steps and status. Their parts belong to several layers.
+mod busy_pods;
+mod membership;
 
 // One autoscaler's state, and how it is stored.
 mod autoscaler;
@@ -24,9 +26,7 @@ mod status_store;
 
 // The clients, watches and limits that all autoscalers share.
 mod context;
-mod member_client;
 mod metrics_api;
-mod profiles;
 mod scrape_phases;
 mod sources;
 mod throttle;

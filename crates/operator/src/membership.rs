@@ -1,36 +1,20 @@
-//! Scales a target with `spec.membership` through operations in which one member joins, leaves or is forgotten.
+//! `spec.membership` and `spec.rebalance`: scales a clustered target one member at a time, and spreads its clients.
 //!
-//! An evaluation does not write the replicas of such a target. Its decision is the input of the state machine in
-//! `autoscaler_core::membership`, which this module drives:
-//!
-//! 1. `driver` decides when a membership check is due.
-//! 2. `member_check` reads the target and its pods from the API server, and queries the members.
-//! 3. `execute` steps the state machine, stores the next step in `status.operation`, and only then performs it. The
-//!    status write is conditional on the resourceVersion.
-//!
-//! Checks run after each evaluation that needs one, and about once a second during an operation. In steady state they
-//! run every five minutes (M14b). [`MembershipState`](crate::autoscaler::membership::MembershipState) describes a leave
-//! from start to end.
+//! The modules are listed from the top layer down. [`state::MembershipState`] describes a leave from start to end.
 
-mod aborts;
-mod conditions;
-mod credentials;
-mod deletion;
-mod disconnect;
-mod driver;
-mod execute;
-mod finalizer;
-mod live_target;
-mod member_check;
-mod move_clients;
-mod permissions;
-mod pod_warnings;
-mod queries;
-mod rebalance;
-mod takeover;
-mod waits;
+// The connections with an evaluation, and with its status.
+pub(crate) mod reconcile;
+pub(crate) mod status;
 
-pub(crate) use driver::{reconcile_members, resume};
+// The checks and operations, which do the I/O.
+mod steps;
+
+// One autoscaler's state.
+pub(crate) mod state;
+
+// What all autoscalers share.
+pub(crate) mod member_client;
+pub(crate) mod profiles;
 
 #[cfg(test)]
 mod tests;

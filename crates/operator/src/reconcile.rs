@@ -1,16 +1,16 @@
 //! Runs one evaluation of an autoscaler: observe, read, decide, act and report. The autoscaler's task calls
 //! `take_turn`, which calls `reconcile`.
 
-pub(crate) mod members;
 mod steps;
 
 use tokio_util::sync::CancellationToken;
 
 use crate::act::{Effect, act};
 use crate::autoscaler::Autoscaler;
-use crate::busy_pods::update_marks;
+use crate::busy_pods::marks::update_marks;
 use crate::context::Context;
 use crate::evaluate::decide::{Decided, Plan};
+use crate::membership::reconcile::{follow_decision, run_membership_check};
 use crate::own_metrics::EvaluationOutcome;
 use crate::report::{report, report_generation};
 
@@ -70,7 +70,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         if autoscaler.busy_pods.is_some() {
             Box::pin(update_marks(context, autoscaler, &acted)).await;
         }
-        members::follow_decision(context, autoscaler, &mut acted).await;
+        follow_decision(context, autoscaler, &mut acted).await;
 
         // 5. Report: write the status, events, metrics and log.
         return report(context, autoscaler, acted).await;
@@ -104,7 +104,7 @@ pub(crate) async fn take_turn(
     match turn {
         Turn::Evaluate => reconcile(context, autoscaler, stop).await,
         Turn::CheckMembers => {
-            Box::pin(members::run_membership_check(context, autoscaler)).await;
+            Box::pin(run_membership_check(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
         }
         Turn::ReportGeneration => {

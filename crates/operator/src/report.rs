@@ -2,7 +2,7 @@
 
 pub(crate) mod delivery;
 mod grace;
-mod status;
+pub(crate) mod status;
 
 use std::time::Duration;
 
@@ -18,12 +18,12 @@ use crate::act::{Acted, Effect};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::autoscaler::spec::effective_mode;
 use crate::autoscaler::status::StoredStatus;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
+use crate::membership::state::MembershipState;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use crate::workload::scale_target::OWNERSHIP_REMEDY;
 use status::ConditionChange;

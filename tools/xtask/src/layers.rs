@@ -1,4 +1,4 @@
-//! Checks that the operator's top-level modules import only the lower layers that they are allowed to.
+//! Checks that the operator's modules import only the lower layers that they are allowed to.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use crate::sources;
 
 const OPERATOR: &str = "crates/operator/src";
 
-/// Each module, from the top layer down, with the lower modules that it may import.
+/// Each layer, from the top down, with the lower layers that it may import. A top-level module is the layer of its name.
 const LAYERS: &str = "
     controller: reconcile busy_pods report act evaluate autoscaler context profiles scrape_phases sources metrics_api workload leader admin api_server health own_metrics args clock
     reconcile: busy_pods report act evaluate membership autoscaler context throttle own_metrics
@@ -39,7 +39,19 @@ const LAYERS: &str = "
     clock:
 ";
 
-/// The modules that write to workloads or send credentials. They must not use `workload::pods`, which may return pods
+/// The parts of a feature's folder that belong to another layer than the rest of that folder.
+const PARTS: [(&str, &str); 8] = [
+    ("busy_pods::status", "report"),
+    ("busy_pods::evaluate", "evaluate"),
+    ("busy_pods::state", "autoscaler"),
+    ("membership::reconcile", "reconcile"),
+    ("membership::status", "report"),
+    ("membership::state", "autoscaler"),
+    ("membership::profiles", "profiles"),
+    ("membership::member_client", "member_client"),
+];
+
+/// The layers that write to workloads or send credentials. They must not use `workload::pods`, which may return pods
 /// that the target does not own (R10). `busy_pods` uses it, but gets the UIDs only of pods that the target controls.
 const WRITERS: [&str; 2] = ["act", "membership"];
 const PODS: &str = "workload::pods";
@@ -64,21 +76,45 @@ pub(crate) fn violations(root: &Path) -> Result<Vec<String>> {
 }
 
 fn forbidden<'a>(path: &str, source: &'a str) -> Vec<&'a str> {
-    let own = path.split(['/', '.']).next().unwrap_or_default();
-    let (_, allowed) = layers().find(|(module, _)| *module == own).unwrap_or_default();
+    let module = path.trim_end_matches(".rs").replace('/', "::");
+    let own = layer_of(&module);
+    let (_, allowed) = layers().find(|(layer, _)| *layer == own).unwrap_or_default();
     let lines = source.lines().take_while(|line| *line != "mod tests {");
-    let code = lines.filter(|line| !line.trim_start().starts_with("//"));
-    let paths = code.flat_map(|line| line.split("crate::").skip(1));
-    // A grouped import (`crate::{a, b}`) does not parse as a module name, so it is rejected too.
-    let modules = paths.filter_map(|path| {
+    let mut code = lines.filter(|line| !line.trim_start().starts_with("//"));
+    let paths = code.clone().flat_map(|line| line.split("crate::").skip(1));
+    let imported = paths.map(|path| {
         if WRITERS.contains(&own) && path.starts_with(PODS) {
-            return Some(PODS);
+            return PODS;
         }
-        path.split([':', ';', ')']).next()
+        layer_of(path)
     });
-    modules
-        .filter(|module| *module != own && !allowed.contains(module))
-        .collect()
+    let mut found: Vec<&str> = imported
+        .filter(|layer| *layer != own && !allowed.contains(layer))
+        .collect();
+    // A relative path to another part of the feature would hide the layer of that part.
+    if let Some((top, rest)) = module.split_once("::") {
+        let to_top = "super::".repeat(rest.split("::").count());
+        if is_feature(top) && code.any(|line| line.contains(&to_top)) {
+            found.push("super");
+        }
+    }
+    found
+}
+
+/// Returns the layer of a path from the crate's root. A grouped import of several layers, such as `crate::{a, b}`, does
+/// not yield a layer's name, so it is rejected.
+fn layer_of(path: &str) -> &str {
+    if let Some((_, layer)) = PARTS.iter().find(|(part, _)| path.starts_with(part)) {
+        return layer;
+    }
+    match path.split_once("::{") {
+        Some((top, _)) if is_feature(top) => path,
+        _ => path.split([':', ';', ')']).next().unwrap_or_default(),
+    }
+}
+
+fn is_feature(module: &str) -> bool {
+    PARTS.iter().any(|(part, _)| part.split("::").next() == Some(module))
 }
 
 #[cfg(test)]
@@ -101,12 +137,18 @@ mod tests {
         let source = "//! crate::run\nuse crate::evaluate::read;\nuse crate::membership;\nmod tests {\nuse crate::run;";
         assert_eq!(forbidden("evaluate/observe.rs", source), ["membership"]);
         assert_eq!(forbidden("membership.rs", source), ["evaluate"]);
+        let source = "use crate::membership::state::Intent;\nuse crate::membership::status;";
+        assert_eq!(forbidden("busy_pods/evaluate.rs", source), ["report"]);
+        assert_eq!(forbidden("membership/steps/driver.rs", source), ["report"]);
+        assert_eq!(forbidden("membership/state.rs", "use super::steps;"), ["super"]);
+        let grouped = forbidden("membership/steps.rs", "use crate::membership::{state, status};");
+        assert_eq!(grouped, ["membership::{state, status};"]);
     }
 
     #[test]
     fn r10_modules_that_scale_or_drain_must_not_import_the_pod_data_used_for_metrics() {
         let source = "use crate::workload::pods::OwnPod;\nuse crate::workload::scale_target::Shape;";
-        assert_eq!(forbidden("membership/member_check.rs", source), [PODS]);
+        assert_eq!(forbidden("membership/steps/member_check.rs", source), [PODS]);
         assert_eq!(forbidden("act.rs", source), [PODS]);
         assert_eq!(forbidden("evaluate/read.rs", source), [""; 0]);
     }

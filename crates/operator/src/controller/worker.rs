@@ -19,7 +19,7 @@ use crate::act::Acted;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
-use crate::busy_pods::remove_marks;
+use crate::busy_pods::marks::remove_marks;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::controller::liveness::Deadline;

@@ -26,7 +26,7 @@ pub(super) async fn read_cap(context: &Context, seen: &Seen, last: Option<Cap>) 
 }
 
 /// Sends a query, and runs the data checks if `needs_probe` is true for its value.
-pub(super) async fn read(
+pub(crate) async fn read(
     seen: &Seen,
     metric: &QueryMetric,
     timeout: QueryDeadline,

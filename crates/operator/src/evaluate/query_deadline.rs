@@ -13,7 +13,7 @@ const DEFAULT_MIN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The deadline of a step's queries. With the default `--min-interval`, it is shorter than the interval.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct QueryDeadline {
+pub(crate) struct QueryDeadline {
     length: Duration,
     query_timeout: Duration,
     /// The time at which pending queries time out.
@@ -27,7 +27,7 @@ impl QueryDeadline {
     }
 
     /// Starts a deadline with half the usual share of the interval.
-    pub(super) fn begin_short(context: &Context, interval: Duration) -> Self {
+    pub(crate) fn begin_short(context: &Context, interval: Duration) -> Self {
         Self::from_share(context.settings.query_timeout, interval, 0.4)
     }
 

@@ -26,7 +26,7 @@ use autoscaler_core::membership::{Leave, Operation, Work};
 use serde_json::{Value, json};
 
 use crate::api_server::scripted::Cut;
-use crate::autoscaler::membership::CurrentOperation;
+use crate::membership::state::CurrentOperation;
 use cluster::{TestCluster, WOULD_COMMIT, in_phase, is_act, work_of};
 
 #[tokio::test(start_paused = true)]

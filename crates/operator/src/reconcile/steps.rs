@@ -4,10 +4,9 @@ use std::pin::Pin;
 
 use tokio_util::sync::CancellationToken;
 
-use super::members::poll_members_while;
 use crate::autoscaler::Autoscaler;
+use crate::busy_pods::evaluate::add_busy_pods;
 use crate::context::Context;
-use crate::evaluate::busy_pods::add_busy_pods;
 use crate::evaluate::data_checks::empty_results::explain_empty_results;
 use crate::evaluate::data_checks::probe::probe_metrics;
 use crate::evaluate::data_checks::{asleep, empty_rates};
@@ -16,6 +15,7 @@ use crate::evaluate::histories::fetch_histories;
 use crate::evaluate::latency;
 use crate::evaluate::observe::{self, Input, Seen};
 use crate::evaluate::read::read_all;
+use crate::membership::reconcile::poll_members_while;
 use crate::throttle::Permit;
 
 /// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs

@@ -1,10 +1,8 @@
 //! Builds the status from the result of an evaluation, and decides whether it is worth a write. Does no I/O.
 
-mod busy_pods;
 mod cap;
 mod change;
 mod conditions;
-mod members;
 mod planning;
 pub(super) mod resets;
 
@@ -28,11 +26,13 @@ use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::spec::{CompiledSpec, QueryMetric};
+use crate::busy_pods::status::set_busy_pods;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
+use crate::membership::status::correct_for_members;
 use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
-pub(crate) use conditions::ConditionChange;
+pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC};
 
 /// Builds the status after an evaluation. `stored` is the newest status before it.
 pub(crate) fn after(
@@ -47,10 +47,10 @@ pub(crate) fn after(
     };
     conditions::update(&mut status.conditions, autoscaler, acted, now);
     planning::update(&mut status, autoscaler, acted, now);
-    busy_pods::update(&mut status, autoscaler, acted, now);
+    set_busy_pods(&mut status, autoscaler, acted, now);
     cap::update(&mut status, autoscaler, acted, now);
     if let Some(decided) = acted.decided() {
-        members::update(&mut status, &autoscaler.membership, decided);
+        correct_for_members(&mut status, &autoscaler.membership, decided, with_notes);
     }
     set_membership(&mut status, autoscaler, now);
     resets::update(&mut status, autoscaler, acted, now);

@@ -6,8 +6,8 @@
 //! selector, as the HPA does. A returned pod might therefore belong to another workload. Use these pods only for
 //! reading metrics: never send them credentials, and patch only an [`OwnedPod`].
 
-mod busy_pods;
 mod cached_pod;
+mod candidates;
 mod namespace;
 mod owner;
 mod requests;
@@ -24,10 +24,10 @@ use autoscaler_core::Replicas;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::busy_pods::OwnedPod;
 use self::cached_pod::CachedPod;
 pub(crate) use self::cached_pod::DELETION_COST;
 pub(crate) use self::cached_pod::TargetPod;
+pub(crate) use self::candidates::OwnedPod;
 use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::requests::Container;

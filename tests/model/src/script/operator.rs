@@ -1,7 +1,7 @@
 //! The parts of the operator around the state machine that scenarios need. It runs a membership check every second, and
-//! another at once if a check only advanced the operation (`crates/operator/src/membership/driver.rs`). It backs off
-//! after an aborted scale-down (`PastOperations`). A new leader sends nothing to members until the old leader's
-//! requests have arrived (`takeover.rs`).
+//! another at once if a check only advanced the operation (`crates/operator/src/membership/steps/driver.rs`). It
+//! backs off after an aborted scale-down (`PastOperations`). A new leader sends nothing to members until the old
+//! leader's requests have arrived (`takeover.rs`).
 
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Aborts, Effect, Ended, Idle, Leave, Operation, Retry, Wait, Work};

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use super::clients::Clients;
 use crate::api_server::scripted::{ScriptedServer, stateful_set};
-use crate::member_client::{MaySend, MemberClient};
+use crate::membership::member_client::{MaySend, MemberClient};
 
 /// A simulated cluster. Clones share its state.
 #[derive(Debug, Clone)]

@@ -22,11 +22,11 @@ use crate::act::Acted;
 use crate::api_server::scripted::{Cut, ScriptedServer, pods, stateful_set};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::membership::CurrentOperation;
 use crate::context::Context;
 use crate::evaluate::observe::Blocked;
-use crate::profiles::Profiles;
-use crate::reconcile::members::{poll_members_while, run_membership_check};
+use crate::membership::profiles::Profiles;
+use crate::membership::reconcile::{poll_members_while, run_membership_check};
+use crate::membership::state::CurrentOperation;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::report;
 

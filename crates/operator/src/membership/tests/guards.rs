@@ -10,7 +10,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::cluster::{HAS_LEFT, TestCluster, WOULD_COMMIT, in_phase};
-use crate::autoscaler::membership::CurrentOperation;
+use crate::membership::state::CurrentOperation;
 
 #[tokio::test(start_paused = true)]
 async fn m2_proof_older_than_two_seconds_does_not_lower_the_replicas() {

@@ -6,7 +6,7 @@ use rstest::rstest;
 use serde_json::json;
 
 use super::cluster::{HAS_LEFT, TestCluster, WOULD_COMMIT, in_phase, is_sent};
-use crate::autoscaler::membership::CurrentOperation;
+use crate::membership::state::CurrentOperation;
 
 /// If the scale write checked only the replica count, it would remove the new member without a drain.
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,7 @@ use autoscaler_api::conditions::reason;
 use serde_json::{Value, json};
 
 use super::cluster::{HAS_LEFT, TestCluster, in_phase, is_act};
-use crate::autoscaler::membership::CurrentOperation;
+use crate::membership::state::CurrentOperation;
 
 #[tokio::test(start_paused = true)]
 async fn m9_operation_stored_by_a_newer_version_is_left_unchanged() {

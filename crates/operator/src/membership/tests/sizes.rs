@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::cluster::TestCluster;
 use super::cluster::decisions::{load, unread};
-use crate::autoscaler::membership::CurrentOperation;
+use crate::membership::state::CurrentOperation;
 
 const INTERVAL: u32 = 5;
 

@@ -25,14 +25,14 @@ use super::{applied_zero, summary};
 use crate::act::{Acted, Effect};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::membership::MembershipState;
 use crate::autoscaler::status::{ConditionStates, Finding};
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::Blocked;
+use crate::membership::state::MembershipState;
 use crate::workload::scale_target::TargetError;
 
 /// The reasons of `ScalingLimited` that cause a warning event.
-pub(super) const LIMITED_BY_METRIC: [&str; 2] = [
+pub(crate) const LIMITED_BY_METRIC: [&str; 2] = [
     reason::SCALE_DOWN_BLOCKED_BY_METRIC,
     reason::SCALE_DOWN_LIMITED_BY_METRIC,
 ];

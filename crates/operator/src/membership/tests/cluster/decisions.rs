@@ -5,7 +5,7 @@ use autoscaler_core::{
 };
 
 use super::TestCluster;
-use crate::autoscaler::membership::intent::Intent;
+use crate::membership::state::intent::Intent;
 
 /// Returns a reading that recommends this many members.
 pub(in crate::membership::tests) fn load(members: f64) -> Reading {

@@ -21,14 +21,14 @@ use super::live_target::{ApiError, LiveTarget, Reader};
 use super::pod_warnings::{UnsafeProbe, leaving_hook};
 use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
-use crate::autoscaler::membership::intent::Intent;
-use crate::autoscaler::membership::leftovers::disregard;
-use crate::autoscaler::membership::pod_start::PodStart;
-use crate::autoscaler::membership::{MembershipReport, MembershipState};
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::clock::BootTime;
 use crate::context::Context;
-use crate::profiles::{CheckedProfile, ProfileError};
+use crate::membership::profiles::{CheckedProfile, ProfileError};
+use crate::membership::state::intent::Intent;
+use crate::membership::state::leftovers::disregard;
+use crate::membership::state::parts::MembershipParts;
+use crate::membership::state::pod_start::PodStart;
+use crate::membership::state::{MembershipReport, MembershipState};
 
 /// The result of a membership check.
 #[derive(Debug)]

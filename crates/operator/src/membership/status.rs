@@ -6,16 +6,20 @@ use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::membership::{Operation, Work};
 use autoscaler_core::{Reading, explain};
 
-use super::conditions::LIMITED_BY_METRIC;
-use super::with_notes;
-use crate::autoscaler::membership::MembershipState;
 use crate::evaluate::decide::Decided;
+use crate::membership::state::MembershipState;
+use crate::report::status::LIMITED_BY_METRIC;
 
 /// The summary that replaces a hold during a leave. The description of the leave follows it.
 const LEAVING: &str = "a member is leaving";
 
 /// Rewrites the summary and the messages of the conditions. No condition changes its status.
-pub(super) fn update(status: &mut MetricAutoscalerStatus, membership: &MembershipState, decided: &Decided) {
+pub(crate) fn correct_for_members(
+    status: &mut MetricAutoscalerStatus,
+    membership: &MembershipState,
+    decided: &Decided,
+    with_notes: fn(&str, &Decided) -> String,
+) {
     let Decided { decision, seen, .. } = decided;
     if let Some(cause) = obstacle(membership) {
         // A dry run exists to show its decision.

@@ -14,11 +14,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::disconnect::{ROUND, disconnect_some};
 use super::member_check::MemberCheck;
-use crate::autoscaler::membership::intent::Intent;
-use crate::autoscaler::membership_parts::MembershipParts;
-use crate::autoscaler::rebalance::RebalanceState;
-use crate::autoscaler::rebalance::run::{Next, Run};
 use crate::context::Context;
+use crate::membership::state::intent::Intent;
+use crate::membership::state::parts::MembershipParts;
+use crate::membership::state::rebalance::RebalanceState;
+use crate::membership::state::rebalance::run::{Next, Run};
 
 /// How long a rebalance waits for the cluster to be healthy, and for the members to respond.
 const MAX_WAIT: Duration = Duration::from_mins(1);

@@ -12,9 +12,9 @@ use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
-use crate::autoscaler::membership::past::PastOperations;
-use crate::autoscaler::membership::{MembershipReport, MembershipState};
 use crate::autoscaler::status::Finding;
+use crate::membership::state::past::PastOperations;
+use crate::membership::state::{MembershipReport, MembershipState};
 
 /// Returns the condition `MembershipStable` during an operation, and the text for `status.operation.doing`.
 pub(super) fn stable_during_operation(

@@ -8,9 +8,9 @@ use super::live_target::ApiError;
 use super::member_check::{MemberCheck, reader};
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{as_field_manager, resources};
-use crate::autoscaler::membership::MembershipReport;
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
+use crate::membership::state::MembershipReport;
+use crate::membership::state::parts::MembershipParts;
 
 /// Reports a missing permission in `MembershipHealthy`, unless that condition reports a problem of the members.
 pub(super) async fn verify(

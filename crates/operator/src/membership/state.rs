@@ -4,8 +4,10 @@ pub(crate) mod client_move;
 pub(crate) mod intent;
 pub(crate) mod leftovers;
 pub(crate) mod newcomers;
+pub(crate) mod parts;
 pub(crate) mod past;
 pub(crate) mod pod_start;
+pub(crate) mod rebalance;
 mod report;
 
 use std::sync::Arc;
@@ -32,7 +34,7 @@ pub(crate) use self::report::MembershipReport;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::clock::BootTime;
-use crate::profiles::{CheckedProfile, ProfileError};
+use crate::membership::profiles::{CheckedProfile, ProfileError};
 
 /// The interval between membership checks in steady state (M14b).
 const STEADY_STATE_INTERVAL: Duration = Duration::from_mins(5);
@@ -41,7 +43,7 @@ const STEADY_STATE_INTERVAL: Duration = Duration::from_mins(5);
 ///
 /// # The life of a leave
 ///
-/// `crate::membership` does the I/O, and calls these methods in this order:
+/// The steps do the I/O, and call these methods in this order:
 ///
 /// 1. [`record_evaluation`](Self::record_evaluation) receives a decision for fewer replicas, so
 ///    [`is_check_due`](Self::is_check_due) becomes true. Every check ends with [`record_check`](Self::record_check).

@@ -20,9 +20,9 @@ use super::member_check::MemberCheck;
 use super::move_clients::as_shown;
 use super::waits::Described;
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::membership::MembershipReport;
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
+use crate::membership::state::MembershipReport;
+use crate::membership::state::parts::MembershipParts;
 
 /// Advances a copy of the operation while the new leader waits. If the copy reaches the step that lowers the replica
 /// count, performs that step. All other steps are postponed.

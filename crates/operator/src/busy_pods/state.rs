@@ -77,7 +77,7 @@ pub(crate) enum MarkChange {
 
 impl BusyPodsState {
     /// Restores the wait, if the status has one.
-    pub(super) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<Self> {
+    pub(crate) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<Self> {
         Some(Self {
             waiting_since: Some(status.scale_down_waiting_since.as_ref()?.0),
             last_delayed: now,

@@ -2,17 +2,24 @@
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_core::explain::whole_seconds;
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::time;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::busy_pods::BusyPodsState;
+use crate::busy_pods::state::BusyPodsState;
 
 /// Sets the field that the next leader needs, and the condition.
-pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+pub(crate) fn set_busy_pods(
+    status: &mut MetricAutoscalerStatus,
+    autoscaler: &Autoscaler,
+    acted: &Acted,
+    now: Timestamp,
+) {
     let busy_pods = autoscaler.busy_pods.as_deref();
-    status.scale_down_waiting_since = busy_pods.and_then(|it| it.waiting_since).map(time);
+    let waiting_since = busy_pods.and_then(|it| it.waiting_since);
+    status.scale_down_waiting_since = waiting_since.map(|at| Time(whole_seconds(at)));
     if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
         return;
     }

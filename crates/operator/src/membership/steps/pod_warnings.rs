@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, Probe};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use crate::api_server::events::EventNote;
-use crate::autoscaler::membership::MembershipReport;
+use crate::membership::state::MembershipReport;
 
 /// The seconds that the steps after `move` get before the container could restart.
 const MARGIN: i64 = 30;

@@ -12,8 +12,8 @@ use super::live_target::ApiError;
 use super::member_check::reader;
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{as_field_manager, resources};
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
+use crate::membership::state::parts::MembershipParts;
 
 /// Adds or removes the finalizer. Returns `false` if the autoscaler was recreated, or another writer has changed its
 /// status.

@@ -4,13 +4,13 @@ use autoscaler_api::SpecError;
 use autoscaler_core::Change;
 use jiff::Timestamp;
 
-use super::membership::MembershipState;
-use super::memory::Memory;
+use super::MembershipState;
 use super::rebalance::RebalanceState;
-use super::scale_attempt::ScaleAttempt;
-use super::spec::CompiledSpec;
-use super::status::{StatusWrite, StoredStatus};
 use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::memory::Memory;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
+use crate::autoscaler::spec::CompiledSpec;
+use crate::autoscaler::status::{StatusWrite, StoredStatus};
 use crate::clock::{Clock, Correction};
 
 pub(crate) struct MembershipParts<'a> {
@@ -23,7 +23,7 @@ pub(crate) struct MembershipParts<'a> {
     pub outcome: CheckOutcome,
     /// The time at which the check began. The state machine uses it as the current time.
     pub began: Timestamp,
-    pub(super) correction: Correction,
+    pub correction: Correction,
 }
 
 /// The results of a membership check that affect the autoscaler's history.
@@ -34,7 +34,7 @@ pub(crate) struct CheckOutcome {
     pub change: Option<Change>,
     /// A scale write whose outcome is unknown.
     pub unconfirmed: Option<ScaleAttempt>,
-    pub(super) is_overwritten: bool,
+    pub is_overwritten: bool,
 }
 
 impl MembershipParts<'_> {

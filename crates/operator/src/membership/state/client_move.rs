@@ -1,6 +1,6 @@
 //! The state of the step `move` of a leave (M24). It is not stored, so a new leader goes on with the clients that remain.
 
-use crate::autoscaler::rebalance::Disconnects;
+use super::rebalance::Disconnects;
 use crate::clock::BootTime;
 
 #[derive(Debug, Default)]

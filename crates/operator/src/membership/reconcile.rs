@@ -11,16 +11,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::membership::intent::Intent;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
-use crate::membership;
+use crate::membership::state::intent::Intent;
+use crate::membership::steps;
 use crate::report::report_membership_check;
 
 /// Makes an evaluation's result the goal of membership operations, and runs a check if one is due. Without
 /// `spec.membership`, it only cleans up after the removal of that field. Also removes from `acted` the limits that
 /// operations skip (M20).
-pub(super) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &mut Acted) {
+pub(crate) async fn follow_decision(context: &Context, autoscaler: &mut Autoscaler, acted: &mut Acted) {
     let undecided = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, acted.at());
     let intent = intent_of(undecided, acted);
     let explanation = if autoscaler.has_members() {
@@ -73,7 +73,7 @@ pub(crate) async fn poll_members_while<T>(
     stop: &CancellationToken,
     response: Pin<Box<impl Future<Output = T>>>,
 ) -> Option<(T, Option<(Replicas, Timestamp)>)> {
-    membership::resume(
+    steps::resume(
         context,
         &autoscaler.snapshot,
         &autoscaler.spec,
@@ -121,7 +121,7 @@ pub(crate) async fn run_membership_check(context: &Context, autoscaler: &mut Aut
 
 async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
     let mut parts = autoscaler.membership_parts(&context.clock);
-    Box::pin(membership::reconcile_members(context, &mut parts)).await;
+    Box::pin(steps::reconcile_members(context, &mut parts)).await;
     let outcome = parts.outcome;
     autoscaler.apply_check_outcome(outcome);
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use autoscaler_member_client::RebalanceMember;
 
-use crate::autoscaler::rebalance::Disconnects;
 use crate::context::Context;
+use crate::membership::state::rebalance::Disconnects;
 
 /// The time from one round of disconnects to the next.
 pub(super) const ROUND: Duration = Duration::from_secs(1);

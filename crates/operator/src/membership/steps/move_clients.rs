@@ -16,10 +16,10 @@ use super::disconnect::{ROUND, disconnect_some};
 use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
-use crate::autoscaler::membership::client_move::ClientMove;
-use crate::autoscaler::membership::{MembershipReport, MembershipState};
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
+use crate::membership::state::client_move::ClientMove;
+use crate::membership::state::parts::MembershipParts;
+use crate::membership::state::{MembershipReport, MembershipState};
 
 /// The interval at which the status shows the progress.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(10);

@@ -17,8 +17,8 @@ use kube::{Api, Client, ResourceExt};
 
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
-use crate::autoscaler::membership::newcomers::PodTimes;
-use crate::autoscaler::membership::pod_start::PodStart;
+use crate::membership::state::newcomers::PodTimes;
+use crate::membership::state::pod_start::PodStart;
 use crate::workload::scale_target::rolls;
 
 /// The taint with which an administrator marks a node as shut down (KEP-2268).

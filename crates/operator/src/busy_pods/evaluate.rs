@@ -7,14 +7,14 @@ use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
 use autoscaler_core::{Cause, Quantity, Reading, Replicas, explain};
 use autoscaler_promql::QueryResult;
 
-use super::decide::Decided;
-use super::limiting_query::read;
-use super::observe::Seen;
-use super::query_deadline::QueryDeadline;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::busy_pods::LastQuery;
 use crate::autoscaler::spec::BusyPodsSpec;
+use crate::busy_pods::state::LastQuery;
 use crate::context::Context;
+use crate::evaluate::decide::Decided;
+use crate::evaluate::limiting_query::read;
+use crate::evaluate::observe::Seen;
+use crate::evaluate::query_deadline::QueryDeadline;
 use crate::workload::scale_target::Shape;
 
 /// The result of the `busyPods` query.

@@ -6,7 +6,7 @@ use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
 
 use super::member_check::MemberCheck;
 use super::pod_warnings::member_containers;
-use crate::autoscaler::membership::MembershipState;
+use crate::membership::state::MembershipState;
 
 /// Describes how an operation ended. `check` is `None` if the target no longer exists.
 pub(super) fn describe_end(

@@ -13,12 +13,12 @@ use super::{
     takeover,
 };
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::membership::intent::Intent;
-use crate::autoscaler::membership::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
-use crate::profiles::CheckedProfile;
+use crate::membership::profiles::CheckedProfile;
+use crate::membership::state::intent::Intent;
+use crate::membership::state::parts::MembershipParts;
+use crate::membership::state::{CurrentOperation, LastCheck, MembershipReport, MembershipState};
 
 /// The interval between membership checks during an operation.
 const OPERATION_INTERVAL: Duration = Duration::from_secs(1);

@@ -8,9 +8,9 @@ use jiff::SignedDuration;
 use super::execute::{end, store_end};
 use super::finalizer;
 use crate::api_server::events::EventNote;
-use crate::autoscaler::membership::{CurrentOperation, MembershipReport};
-use crate::autoscaler::membership_parts::MembershipParts;
 use crate::context::Context;
+use crate::membership::state::parts::MembershipParts;
+use crate::membership::state::{CurrentOperation, MembershipReport};
 
 /// How long the finalizer may block a deletion if the operation's profile is unknown. Otherwise the profile's
 /// `totalSeconds` applies.
