@@ -101,8 +101,9 @@ impl Sources {
 
     /// Reloads the sources when the file changes, and retries sources whose credentials were missing. Never returns.
     pub(crate) async fn follow(self: Arc<Self>) -> Infallible {
-        let Some(path) = self.args.sources.clone() else {
-            return std::future::pending().await;
+        let path = match &self.args.sources {
+            Some(path) => path,
+            None => std::future::pending().await,
         };
         let (mut last_read, mut last_tried) = (None, None);
         loop {
