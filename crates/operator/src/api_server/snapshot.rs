@@ -1,16 +1,18 @@
 //! A parsed, immutable snapshot of a MetricAutoscaler object.
 
 mod requests;
-mod spec;
 
-use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1};
+use autoscaler_api::v1beta1::Rebalance;
+use autoscaler_api::{
+    Membership, MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1,
+};
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::core::DynamicObject;
+use kube::core::{DynamicObject, ObjectMeta};
+use serde_json::{Value, json};
 
 use crate::api_server::FIELD_MANAGER;
 pub(crate) use requests::Requests;
-pub(crate) use spec::CachedSpec;
 
 /// One revision of an autoscaler, as the watch delivered it.
 #[derive(Debug)]
@@ -120,7 +122,7 @@ impl Snapshot {
 }
 
 /// Adds the fields that the lenient parser does not return. Each is parsed alone, so that a malformed one costs no other.
-fn whole_status(base: MetricAutoscalerStatus, stored: &serde_json::Value) -> v1beta1::Status {
+fn whole_status(base: MetricAutoscalerStatus, stored: &Value) -> v1beta1::Status {
     let mut status = v1beta1::Status::from(base);
     status.effective_mode = serde_json::from_value(stored["effectiveMode"].clone()).ok();
     status.operator_lease = stored["operatorLease"].as_str().map(str::to_owned);
@@ -148,5 +150,43 @@ fn version(object: &DynamicObject) -> &'static str {
         v1beta1::VERSION
     } else {
         VERSION
+    }
+}
+
+/// A cached spec: the fields that every evaluation reads, and the full spec as JSON text. A parsed metric takes
+/// about a kilobyte, and is needed only to compile the spec.
+#[derive(Debug)]
+pub(crate) struct CachedSpec {
+    pub scale_target_ref: ScaleTargetRef,
+    pub mode: Mode,
+    pub interval_seconds: i32,
+    pub membership: Option<Membership>,
+    pub rebalance: Option<Rebalance>,
+    text: Box<str>,
+}
+
+impl CachedSpec {
+    /// Creates the cached form. `written` is the JSON that `parsed` was parsed from.
+    fn new(parsed: v1beta1::Spec, written: &Value) -> Self {
+        Self {
+            scale_target_ref: parsed.scale_target_ref,
+            mode: parsed.mode,
+            interval_seconds: parsed.interval_seconds,
+            membership: parsed.membership,
+            rebalance: parsed.rebalance,
+            text: written.to_string().as_str().into(),
+        }
+    }
+
+    /// Parses and returns the full spec.
+    pub(crate) fn whole(&self) -> Result<v1beta1::Spec, SpecError> {
+        let written: Value =
+            serde_json::from_str(&self.text).map_err(|error| SpecError::new("spec", error.to_string()))?;
+        let object = DynamicObject {
+            types: None,
+            metadata: ObjectMeta::default(),
+            data: json!({"spec": written}),
+        };
+        v1beta1::Spec::parse(&object).spec
     }
 }

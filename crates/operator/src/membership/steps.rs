@@ -24,7 +24,6 @@ mod member_check;
 mod move_clients;
 mod permissions;
 mod pod_warnings;
-mod queries;
 mod rebalance;
 mod takeover;
 mod waits;

@@ -3,23 +3,26 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::{Status, reason};
-use autoscaler_core::Quantity;
-use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
 };
-use autoscaler_member_client::{CheckRequest, Found, Members};
+use autoscaler_core::{Quantity, Reading, Replicas};
+use autoscaler_member_client::{CheckRequest, Found, Members, PromQlSource};
+use autoscaler_promql::{PlannedQuery, Prometheus};
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::PodSpec;
+use tokio::time::Instant;
 
 use super::credentials;
 use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::pod_warnings::{UnsafeProbe, leaving_hook};
-use super::queries::ProfileQueries;
 use crate::api_server::rbac::MissingBinding;
 use crate::clock::BootTime;
 use crate::context::Context;
@@ -155,7 +158,10 @@ pub(super) async fn check_members(
         Some(operation) => operation.member.ordinal,
         None => (parts.membership.pods().leftovers.next(&live.target.ordinals())).ok_or(CheckError::Stopped)?,
     };
-    let questions = ProfileQueries::new(context, parts.memory.sources.first(), namespace);
+    let questions = ProfileQueries {
+        prometheus: context.sources.client(parts.memory.sources.first(), namespace).ok(),
+        limit: context.settings.query_timeout.min(Duration::from_secs(5)),
+    };
     let request = CheckRequest {
         profile: &profile.compiled,
         cluster: &live.cluster,
@@ -393,4 +399,25 @@ fn pods(request: &CheckRequest<'_>) -> Vec<PodState> {
         is_terminating: pod.is_terminating,
     };
     request.cluster.pods.iter().map(state).collect()
+}
+
+/// The Prometheus client and the timeout for a profile's queries. They go to the same source as the autoscaler's first
+/// query, because that source is assumed to scrape the members.
+struct ProfileQueries {
+    prometheus: Option<Arc<Prometheus>>,
+    limit: Duration,
+}
+
+impl PromQlSource for ProfileQueries {
+    fn ask<'a>(&'a self, query: &'a str) -> BoxFuture<'a, Option<f64>> {
+        async move {
+            let prometheus = self.prometheus.as_ref()?;
+            let planned = PlannedQuery::new(query, None);
+            match prometheus.read(&planned, Instant::now() + self.limit).await {
+                Reading::Fresh { value, .. } => Some(value.as_f64()),
+                _ => None,
+            }
+        }
+        .boxed()
+    }
 }
