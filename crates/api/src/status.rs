@@ -9,11 +9,14 @@
 //! Kubernetes. The times that decisions depend on are stored in `history`, with milliseconds (R17). The operator always
 //! applies the whole status, because server-side apply deletes omitted fields (R21).
 
+mod summary;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
+pub use self::summary::{Summary, without_members, without_repeats};
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
 
 /// The maximum length of `summary` in characters.
@@ -24,11 +27,8 @@ pub const NOT_SCALING: &str = "not scaling: ";
 pub const QUERY_LOOKS_WRONG: &str = "the metrics can be read, but a query looks wrong; see the summary";
 /// The text in `summary` that separates the decision from what the members of the cluster are doing.
 pub const MEMBERS_SEPARATOR: &str = "; members: ";
-
-/// Returns the part of `status.summary` that explains the decision.
-pub fn without_members(summary: &str) -> &str {
-    summary.split(MEMBERS_SEPARATOR).next().unwrap_or_default()
-}
+/// The text in `summary` that precedes the cause of replicas that are not Ready.
+pub const CAUSE_SEPARATOR: &str = "; cause: ";
 /// The maximum length of `targets` in characters.
 pub const MAX_TARGETS: usize = 512;
 /// The maximum number of lines in `decisions`.
@@ -371,15 +371,6 @@ pub struct MembershipStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_FORGOTTEN))]
     pub unrepaired: Vec<i32>,
-}
-
-impl MembershipStatus {
-    /// Returns the part of `lastResult` that describes the abort at `abortedAt`. It begins with that time.
-    pub fn last_abort(&self) -> Option<&str> {
-        let result = self.last_result.as_deref()?;
-        let start = result.find(&format!("{}: ", self.aborted_at.as_ref()?.0))?;
-        Some(&result[start..])
-    }
 }
 
 pub(crate) fn time(_: &mut SchemaGenerator) -> Schema {

@@ -3,7 +3,7 @@
 
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
-use autoscaler_api::status::{MEMBERS_SEPARATOR, NOT_SCALING, QUERY_LOOKS_WRONG};
+use autoscaler_api::status::{QUERY_LOOKS_WRONG, Summary, without_repeats};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -139,12 +139,10 @@ impl Report {
             let message = message.as_deref().unwrap_or("see above");
             lines.push(format!("{}: {message}", problem.reason));
         }
-        let summary = self.summary.as_deref().unwrap_or_default();
-        let (decision, members) = summary.split_once(MEMBERS_SEPARATOR).unwrap_or((summary, ""));
-        let cause = decision.strip_prefix(NOT_SCALING);
-        let repeats_a_problem = self.problems.iter().any(|it| cause == Some(it.message.as_str()));
-        let decision = if repeats_a_problem { "" } else { decision };
-        for text in [decision, members].into_iter().chain(self.queue.as_deref()) {
+        let summary = Summary::parse(self.summary.as_deref().unwrap_or_default());
+        let repeats_a_problem = summary.is_blocked && self.problems.iter().any(|it| it.message == summary.outcome);
+        let explanation = (!repeats_a_problem).then(|| summary.explanation());
+        for text in [&explanation, &summary.members, &self.queue].into_iter().flatten() {
             lines.extend(without_repeats(text, &mut printed));
         }
         if let Some(abort) = &self.recent_abort
@@ -178,26 +176,6 @@ impl Report {
         ]
         .map(one_line)
     }
-}
-
-/// Returns the clauses of `text` that are not in `printed`, or `None` if there are none. Adds them to `printed`.
-///
-/// The summary can put a heading before a condition's clause, as in "holding at 3: no data". If "no data" is already
-/// printed, only the heading is new.
-fn without_repeats<'a>(text: &'a str, printed: &mut Vec<&'a str>) -> Option<String> {
-    let mut new = Vec::new();
-    for clause in text.split_terminator("; ") {
-        let with_colon = format!(": {clause}");
-        if printed.iter().any(|old| *old == clause || old.ends_with(&with_colon)) {
-            continue;
-        }
-        let heading = printed
-            .iter()
-            .find_map(|old| clause.strip_suffix(*old)?.strip_suffix(": "));
-        new.push(heading.unwrap_or(clause));
-    }
-    printed.extend(text.split_terminator("; "));
-    (!new.is_empty()).then(|| new.join("; "))
 }
 
 /// Describes an aborted leave of the last hour.
@@ -252,7 +230,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             add(CONDITIONS.len(), &condition.reason, &condition.message);
         }
     }
-    if find(ConditionType::Ready).is_some_and(|ready| ready.message.starts_with(QUERY_LOOKS_WRONG))
+    if find(ConditionType::Ready).is_some_and(|ready| ready.message == QUERY_LOOKS_WRONG)
         && let Some(summary) = &status.summary
     {
         add(0, reason::SUSPICIOUS_QUERY, summary);

@@ -17,10 +17,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_api::status::{NOT_SCALING, without_members};
-use autoscaler_api::{MetricAutoscalerStatus, SpecError, v1beta1};
+use autoscaler_api::status::Summary;
+use autoscaler_api::{SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Change, Continuity, Direction, Replicas, Seconds, explain};
+use autoscaler_core::{Change, Continuity, Seconds};
 use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
@@ -28,7 +28,6 @@ use tokio::sync::watch;
 use self::data_checks::DataChecksState;
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
-use self::scale_attempt::ScaleAttempt;
 use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
 use crate::api_server::events::EventNote;
@@ -116,12 +115,14 @@ impl Autoscaler {
         if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS {
             membership.record_status_loss(clock.boot());
         }
+        let summary = Summary::parse(status.summary.as_deref().unwrap_or_default());
         // A leader releases the Lease only after all its writes have ended.
         if continuity == Continuity::Broken {
-            memory.unconfirmed = unfinished(&membership, status, now);
+            memory.unconfirmed = membership.unconfirmed_write(&summary, now);
         }
         let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
-        events.extend(mistake_warning(&spec, now).filter(|(event, _)| !was_sent(event, status, &snapshot)));
+        let is_evaluated = status.observed_generation == Some(snapshot.generation);
+        events.extend(mistake_warning(&spec, now).filter(|(event, _)| !(is_evaluated && was_sent(event, &summary))));
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
@@ -323,41 +324,9 @@ fn mistake_warning(spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Op
 }
 
 /// Returns whether an earlier leader has sent this warning. A decision without it is from a version that sent none.
-fn was_sent(warning: &EventNote, status: &MetricAutoscalerStatus, snapshot: &Snapshot) -> bool {
-    let summary = status.summary.as_deref().unwrap_or_default();
-    // The summary may be clipped, so compare only the first clause. A mere hint does not name the annotation.
-    let first = warning.note().split(':').next().unwrap_or_default();
-    status.observed_generation == Some(snapshot.generation)
-        && (summary.starts_with(first) && summary.contains(LINT_IGNORE) || summary.starts_with(NOT_SCALING))
-}
-
-/// Returns the scale write that the previous leader may have sent for the operation in progress, if its result was
-/// never recorded.
-fn unfinished(membership: &MembershipState, status: &MetricAutoscalerStatus, now: Timestamp) -> Option<ScaleAttempt> {
-    let (from, to) = membership.unfinished_change()?;
-    let operation = membership.operation()?;
-    let mut why = explain::membership::operation(operation);
-    if let Some(reason) = reason_in(status.summary.as_deref().unwrap_or_default(), from, to) {
-        why = format!("{reason}; {why}");
-    }
-    Some(ScaleAttempt {
-        target_uid: operation.target.clone(),
-        taken_from: None,
-        from,
-        to,
-        at: now,
-        line: format!("{}: {from} -> {to}: {why}", explain::whole_seconds(now)),
-        why,
-    })
-}
-
-/// Returns the reason that a stored summary gives for a change. It follows a heading such as "scaling down from 3 to
-/// 2: ", and a warning about a query can precede that.
-fn reason_in(summary: &str, from: Replicas, to: Replicas) -> Option<&str> {
-    let heading = format!("scaling {} from {from} to ", Direction::between(from, to)?.as_str());
-    let (_, decision) = without_members(summary).split_once(&heading)?;
-    let (_, reason) = decision.split_once(": ")?;
-    Some(reason)
+fn was_sent(warning: &EventNote, stored: &Summary) -> bool {
+    // A mere hint does not name the annotation.
+    stored.is_blocked || stored.begins_with(warning.note()) && stored.mentions(LINT_IGNORE)
 }
 
 /// Returns how far a stored timestamp may be ahead of the local clock (R17).

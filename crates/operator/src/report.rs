@@ -7,6 +7,7 @@ pub(crate) mod status;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_api::status::Summary;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Cause, Replicas, Seconds, explain};
@@ -89,7 +90,9 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     status::resets::record(&mut autoscaler.status, acted);
     let next = status::after(autoscaler, newest, acted, acted.at());
     // A membership check may already have stored the conditions, and a new summary alone would not be written.
-    if autoscaler.has_members() && status::names_obstacle(&accepted) != status::names_obstacle(&next) {
+    let is_blocked =
+        |status: &MetricAutoscalerStatus| Summary::parse(status.summary.as_deref().unwrap_or_default()).is_blocked;
+    if autoscaler.has_members() && is_blocked(&accepted) != is_blocked(&next) {
         autoscaler.status.mark_pending();
     }
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &next);

@@ -7,8 +7,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::clip;
-use autoscaler_api::status::MAX_SUMMARY;
+use autoscaler_api::status::Summary;
 use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
@@ -152,10 +151,11 @@ async fn apply(
             if stored.record_error_if_new(CRD_IS_OUTDATED) {
                 tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, %error, "{CRD_IS_OUTDATED}");
             }
+            let mut summary = Summary::parse(next.summary.as_deref().unwrap_or_default());
             let mut next = json!(next);
-            let summary = next["summary"].as_str().unwrap_or_default();
-            if stored.rebalance.is_some() && !summary.contains(REBALANCE_NOT_STORED) {
-                next["summary"] = clip(format!("{REBALANCE_NOT_STORED}; {summary}"), MAX_SUMMARY).into();
+            if stored.rebalance.is_some() && !summary.mentions(REBALANCE_NOT_STORED) {
+                summary.warnings.push(REBALANCE_NOT_STORED.to_owned());
+                next["summary"] = summary.render().into();
             }
             patch(context, snapshot, stored, next).await
         }

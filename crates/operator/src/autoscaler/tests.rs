@@ -1,3 +1,4 @@
+use autoscaler_core::Replicas;
 use autoscaler_promql::{PlanError, PlannedQuery};
 use serde_json::{Value, json};
 
@@ -93,7 +94,10 @@ async fn r1_query_is_planned_again_after_a_transient_planning_failure() {
 fn warning_about_a_query_does_not_become_the_reason_of_an_inherited_change() {
     let reason = |decision: &str| {
         let summary = format!("in metric load, the query returns an average: use sum; {decision}; members: b drains");
-        reason_in(&summary, Replicas::new(3), Replicas::new(2)).map(str::to_owned)
+        let summary = Summary::parse(&summary);
+        summary
+            .reason_of_change(Replicas::new(3), Replicas::new(2))
+            .map(str::to_owned)
     };
     let recommends = "metric load: recommends 1";
     assert_eq!(

@@ -1,32 +1,84 @@
-//! Corrects the messages about a decision where the members, and not that decision, determine what happens.
+//! Reports the members in the status, and corrects the messages about a decision where the members, and not that
+//! decision, determine what happens.
 
-use autoscaler_api::conditions::{ConditionType, clip, reason};
-use autoscaler_api::status::{MAX_SUMMARY, NOT_SCALING};
+use autoscaler_api::conditions::feature::{self, FeatureCondition};
+use autoscaler_api::conditions::{ConditionType, reason};
+use autoscaler_api::status::Summary;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::membership::{Operation, Work};
 use autoscaler_core::{Reading, explain};
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
+use crate::autoscaler::Autoscaler;
 use crate::evaluate::decide::Decided;
 use crate::membership::state::MembershipState;
-use crate::report::status::LIMITED_BY_METRIC;
+use crate::report::status::{LIMITED_BY_METRIC, set_conditions};
+
+const CONDITIONS: [ConditionType; 2] = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
 
 /// The summary that replaces a hold during a leave. The description of the leave follows it.
 const LEAVING: &str = "a member is leaving";
 
+/// Sets the fields and the conditions of membership. Removes its two conditions if there is no report.
+pub(crate) fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
+    let Autoscaler {
+        membership, snapshot, ..
+    } = autoscaler;
+    let conditions = &mut status.conditions;
+    if let Some(report) = membership.report() {
+        let findings = [report.healthy.clone(), report.stable.clone()];
+        set_conditions(conditions, CONDITIONS.into_iter().zip(findings), snapshot, now);
+    } else {
+        conditions.retain(|condition| CONDITIONS.iter().all(|of| of.as_str() != condition.type_));
+    }
+    FeatureCondition::AbleToRebalance.set(
+        conditions,
+        autoscaler.rebalance.verdict(),
+        Some(snapshot.generation),
+        now,
+    );
+    status.operation = membership.operation_status();
+    status.membership = membership.past().status();
+}
+
+/// Describes the operation or the rebalance in progress or, without one, why a desired change has not begun.
+pub(crate) fn describe_members(status: &MetricAutoscalerStatus, is_blocked: bool) -> Option<&str> {
+    if let Some(doing) = status.operation.as_ref().and_then(|operation| operation.doing.as_ref()) {
+        return Some(doing);
+    }
+    if let Some(found) = status
+        .conditions
+        .iter()
+        .find(|found| found.reason == feature::REBALANCING.reason)
+    {
+        return Some(&found.message);
+    }
+    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
+    if condition(ConditionType::ScalingActive)?.status != "True"
+        || is_blocked
+        || status.desired_replicas == status.current_replicas
+    {
+        return None;
+    }
+    let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
+    Some(&CONDITIONS.into_iter().filter_map(condition).find(is_held)?.message)
+}
+
 /// Rewrites the summary and the messages of the conditions. No condition changes its status.
 pub(crate) fn correct_for_members(
-    status: &mut MetricAutoscalerStatus,
+    conditions: &mut [Condition],
+    summary: &mut Summary,
     membership: &MembershipState,
     decided: &Decided,
-    with_notes: fn(&str, &Decided) -> String,
 ) {
     let Decided { decision, seen, .. } = decided;
     if let Some(cause) = obstacle(membership) {
         // A dry run exists to show its decision.
         if seen.mode == Mode::Active {
-            status.summary = Some(clip(format!("{NOT_SCALING}{cause}"), MAX_SUMMARY));
+            *summary = Summary::from_obstacle(cause);
         }
-        for condition in &mut status.conditions {
+        for condition in conditions {
             let is_ready = condition.type_ == ConditionType::Ready.as_str();
             let fact = match condition.reason.as_str() {
                 reason::VALID_METRIC_FOUND | reason::DRY_RUN if is_ready => "the metrics can be read".to_owned(),
@@ -37,17 +89,16 @@ pub(crate) fn correct_for_members(
             condition.message = format!("{fact}, but joins or leaves are blocked; see the MembershipHealthy condition");
         }
     } else if leave_explains_missing_data(membership, decided)
-        && let Some(limited) = status
-            .conditions
+        && let Some(limited) = conditions
             .iter_mut()
             .find(|it| LIMITED_BY_METRIC.contains(&it.reason.as_str()))
     {
         reason::AWAITING_SAMPLES.clone_into(&mut limited.reason);
         "samples are missing while a member leaves, which does not delay the leave".clone_into(&mut limited.message);
-        status.summary = Some(clip(with_notes(LEAVING, decided), MAX_SUMMARY));
+        LEAVING.clone_into(&mut summary.outcome);
     } else if leave_contradicts_decision(membership, decided) {
         let blocking = decision.metrics().find(|step| step.blocks_since().is_some());
-        let text = if let Some(step) = blocking {
+        summary.outcome = if let Some(step) = blocking {
             format!(
                 "{LEAVING}: metric {}: {}",
                 step.metric,
@@ -58,7 +109,6 @@ pub(crate) fn correct_for_members(
         } else {
             LEAVING.to_owned()
         };
-        status.summary = Some(clip(with_notes(&text, decided), MAX_SUMMARY));
     }
 }
 

@@ -7,12 +7,8 @@ mod planning;
 pub(super) mod resets;
 
 use autoscaler_api::Mode;
-use autoscaler_api::conditions::feature::{self, FeatureCondition};
-use autoscaler_api::conditions::{ConditionType, clip, reason};
-use autoscaler_api::status::{
-    MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_SUMMARY, MAX_TARGETS, MEMBERS_SEPARATOR, NOT_SCALING,
-    without_members,
-};
+use autoscaler_api::conditions::{clip, reason};
+use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_TARGETS, Summary};
 use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
 use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
@@ -20,7 +16,7 @@ use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Reading, Replicas, TargetKind, explain};
 use autoscaler_promql::Pick;
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
@@ -29,10 +25,10 @@ use crate::autoscaler::spec::{CompiledSpec, QueryMetric};
 use crate::busy_pods::status::set_busy_pods;
 use crate::evaluate::decide::Decided;
 use crate::evaluate::observe::{Blocked, Seen};
-use crate::membership::status::correct_for_members;
+use crate::membership::status::{correct_for_members, describe_members, set_membership};
 use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
-pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC};
+pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC, set_conditions};
 
 /// Builds the status after an evaluation. `stored` is the newest status before it.
 pub(crate) fn after(
@@ -41,18 +37,24 @@ pub(crate) fn after(
     acted: &Acted,
     now: Timestamp,
 ) -> MetricAutoscalerStatus {
-    let mut status = match acted {
-        Acted::Blocked(blocked) => blocked_status(stored, blocked),
-        Acted::Decided { decided, effect } => decided_status(&autoscaler.memory, stored, decided, effect),
+    let (mut status, mut summary) = match acted {
+        Acted::Blocked(blocked) => (
+            blocked_status(stored, blocked),
+            Summary::from_obstacle(&blocked.message),
+        ),
+        Acted::Decided { decided, effect } => (
+            decided_status(&autoscaler.memory, stored, decided, effect),
+            summary(decided),
+        ),
     };
-    conditions::update(&mut status.conditions, autoscaler, acted, now);
+    conditions::update(&mut status.conditions, autoscaler, acted, &summary, now);
     planning::update(&mut status, autoscaler, acted, now);
     set_busy_pods(&mut status, autoscaler, acted, now);
     cap::update(&mut status, autoscaler, acted, now);
     if let Some(decided) = acted.decided() {
-        correct_for_members(&mut status, &autoscaler.membership, decided, with_notes);
+        correct_for_members(&mut status.conditions, &mut summary, &autoscaler.membership, decided);
     }
-    set_membership(&mut status, autoscaler, now);
+    add_members(&mut status, Some(summary), autoscaler, now);
     resets::update(&mut status, autoscaler, acted, now);
     status.observed_generation = match autoscaler.status.delayed_generation {
         // Flux would call a status without this field current. -1 is the CRD's default.
@@ -68,7 +70,8 @@ pub(crate) fn after(
 /// Builds the status after a membership check between two evaluations. Updates only membership and history fields.
 pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
     let mut status = autoscaler.status.newest();
-    set_membership(&mut status, autoscaler, now);
+    let summary = status.summary.as_deref().map(Summary::parse);
+    add_members(&mut status, summary, autoscaler, now);
     remember(&mut status, &autoscaler.memory);
     status
 }
@@ -89,72 +92,18 @@ fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
     status.readiness = (history.readiness != Readiness::default()).then(|| history.readiness.encode());
 }
 
-/// Sets the membership conditions and fields of the status.
-fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
-    conditions::update_membership(
-        &mut status.conditions,
-        &autoscaler.snapshot,
-        &autoscaler.membership,
-        now,
-    );
-    let generation = Some(autoscaler.snapshot.generation);
-    FeatureCondition::AbleToRebalance.set(&mut status.conditions, autoscaler.rebalance.verdict(), generation, now);
-    status.operation = autoscaler.membership.operation_status();
-    status.membership = autoscaler.membership.past().status();
+/// Adds the result of the last membership check to the status, and renders the summary.
+fn add_members(status: &mut MetricAutoscalerStatus, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
+    set_membership(status, autoscaler, now);
     if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {
         status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
         status.last_scale_time = Some(time(now));
         status.current_replicas = autoscaler.memory.history.last_replicas.map(Replicas::as_i32);
     }
-    status.summary = status.summary.as_deref().map(|summary| with_members(summary, status));
-}
-
-/// Appends to the summary what the members are doing. Replaces the text that an earlier call appended.
-fn with_members(summary: &str, status: &MetricAutoscalerStatus) -> String {
-    let decision = without_members(summary);
-    let Some(members) = members(status) else {
-        return decision.to_owned();
-    };
-    // Both texts may begin with words such as "scaling down from 3 to 2: ".
-    let heading = decision.split_inclusive(": ").next().unwrap_or_default();
-    let mut members = members.strip_prefix(heading).unwrap_or(members).to_owned();
-    // A blocked operation gives the same cause.
-    if let Some(cause) = decision.strip_prefix(NOT_SCALING) {
-        members = members.replace(&format!("; {cause}"), "");
+    if let Some(mut summary) = summary {
+        summary.members = describe_members(status, summary.is_blocked).map(str::to_owned);
+        status.summary = Some(summary.render());
     }
-    clip(format!("{decision}{MEMBERS_SEPARATOR}{members}"), MAX_SUMMARY)
-}
-
-/// Describes the operation or the rebalance in progress or, without one, why a desired change has not begun.
-fn members(status: &MetricAutoscalerStatus) -> Option<&str> {
-    if let Some(doing) = status.operation.as_ref().and_then(|operation| operation.doing.as_ref()) {
-        return Some(doing);
-    }
-    if let Some(found) = status
-        .conditions
-        .iter()
-        .find(|found| found.reason == feature::REBALANCING.reason)
-    {
-        return Some(&found.message);
-    }
-    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
-    if condition(ConditionType::ScalingActive)?.status != "True"
-        || names_obstacle(status)
-        || status.desired_replicas == status.current_replicas
-    {
-        return None;
-    }
-    let for_members = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
-    let is_held = |found: &&Condition| ![reason::MEMBERS_AGREE, reason::STABLE].contains(&found.reason.as_str());
-    Some(&for_members.into_iter().filter_map(condition).find(is_held)?.message)
-}
-
-/// Returns whether the summary gives an obstacle instead of a decision.
-pub(crate) fn names_obstacle(status: &MetricAutoscalerStatus) -> bool {
-    status
-        .summary
-        .as_ref()
-        .is_some_and(|summary| summary.starts_with(NOT_SCALING))
 }
 
 fn decided_status(
@@ -182,7 +131,6 @@ fn decided_status(
             .as_ref()
             .and_then(|short| short.lasting(decision.at))
             .map(time),
-        summary: Some(clip(summary(decided), MAX_SUMMARY)),
         targets: Some(clip(explain::targets(decision), MAX_TARGETS)),
         ..MetricAutoscalerStatus::default()
     }
@@ -196,7 +144,6 @@ fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked) -> MetricA
         desired_replicas: None,
         next_change_time: None,
         not_ready_since: None,
-        summary: Some(clip(format!("{NOT_SCALING}{}", blocked.message), MAX_SUMMARY)),
         targets: None,
         ..stored.clone()
     };
@@ -209,25 +156,19 @@ fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked) -> MetricA
 }
 
 /// Returns the full explanation of a decision, with the warnings and notes about the spec.
-pub(crate) fn summary(decided: &Decided) -> String {
+fn summary(decided: &Decided) -> Summary {
     let text = match decided.seen.mode {
         Mode::DryRun => explain::dry_run(&decided.decision),
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
     };
-    with_notes(&text, decided)
-}
-
-/// Puts the warnings about the spec before `text`, and the notes after it.
-fn with_notes(text: &str, decided: &Decided) -> String {
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
     let zero = applied_zero(decided);
     let fight = decided.fight.as_ref().map(|(_, message)| message);
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
     let mut queues = decided.seen.own_queues.iter();
     let copies = queues.find_map(|metric| explain::copies_of_a_queue(&decided.decision, metric));
-    let notes = copies.iter().chain(other_writer).chain(notes).map(String::as_str);
-    let parts: Vec<&str> = flaws.iter().map(String::as_str).chain([text]).chain(notes).collect();
-    parts.join("; ")
+    let notes = copies.iter().chain(other_writer).chain(notes);
+    Summary::new(flaws.clone(), text, notes.cloned().collect())
 }
 
 /// Describes a pause that is probably a mistake, because its 0 did not come through the scale subresource (R25).

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::clip;
+use autoscaler_api::status::{CAUSE_SEPARATOR, Summary};
 use autoscaler_core::{Replicas, explain};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
@@ -28,9 +29,6 @@ const LOOK_UP_AFTER: SignedDuration = SignedDuration::from_secs(90);
 
 /// The minimum time between two lookups for one target.
 const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
-
-/// The text that precedes the cause in the summary.
-const CAUSE: &str = "; cause: ";
 
 /// The maximum length of the reported cause.
 const MAX_REASON: usize = 512;
@@ -62,10 +60,11 @@ impl Shortage {
     /// Restores a shortage from the status. It keeps the cause in the summary until the next lookup, so that a new
     /// leader does not rewrite every status twice.
     pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Option<Self> {
-        let parts = status.summary.as_deref().and_then(|summary| summary.split_once(CAUSE));
+        let since = status.not_ready_since.as_ref()?.0;
+        let summary = Summary::parse(status.summary.as_deref().unwrap_or_default());
         Some(Self {
-            cause: parts.map(|(_, cause)| cause.to_owned()),
-            ..Self::since(status.not_ready_since.as_ref()?.0)
+            cause: summary.cause_of_shortage().map(str::to_owned),
+            ..Self::since(since)
         })
     }
 
@@ -111,7 +110,7 @@ impl Shortage {
         self.lasting(now)?;
         let why = known.or(self.cause.as_deref()).or(target.timed_out.as_deref());
         let why = why.map(|why| clip(why.trim_end_matches('.').to_owned(), MAX_REASON));
-        let why = why.map_or(String::new(), |why| format!("{CAUSE}{why}"));
+        let why = why.map_or(String::new(), |why| format!("{CAUSE_SEPARATOR}{why}"));
         Some(format!(
             "{} since {}{why}",
             ready_count(target)?,
@@ -201,7 +200,7 @@ mod tests {
 
     #[test]
     fn r16_operator_restart_keeps_the_time_since_which_replicas_are_not_ready() {
-        let status = json!({"notReadySince": at(0), "summary": format!("holding{CAUSE}no node")});
+        let status = json!({"notReadySince": at(0), "summary": format!("holding{CAUSE_SEPARATOR}no node")});
         let before = Shortage::from_status(&serde_json::from_value(status).unwrap());
         let after = Shortage::update(before, Replicas::new(6), Replicas::new(10), at(600)).unwrap();
         assert_eq!(after.lasting(at(600)), Some(at(0)));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use autoscaler_api::conditions::clip;
-use autoscaler_api::status::MAX_DOING;
+use autoscaler_api::status::{MAX_DOING, Summary};
 use autoscaler_api::{MembershipStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work};
@@ -18,6 +18,7 @@ use super::client_move::ClientMove;
 use super::past::PastOperations;
 use super::pod_start::{FirstStart, PodStart};
 use crate::api_server::snapshot::Snapshot;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::membership::profiles::{CheckedProfile, ProfileError};
 
 /// The operation in memory, which is at least as new as the one in the status.
@@ -277,16 +278,29 @@ impl MembershipState {
         self.operation().map(|operation| operation.goal).or(self.past.goal)
     }
 
-    /// Returns the replica change (from, to) that the operation may already have written. If the target shows that
-    /// change, the operator made it, not another writer (R14).
-    pub(crate) fn unfinished_change(&self) -> Option<(Replicas, Replicas)> {
+    /// Returns the scale write that the previous leader may have sent for the operation, if its result was never
+    /// recorded. If the target shows that change, the operator made it, not another writer (R14). `stored` is that
+    /// leader's summary.
+    pub(crate) fn unconfirmed_write(&self, stored: &Summary, now: Timestamp) -> Option<ScaleAttempt> {
         let operation = self.operation()?;
-        let Operation { from, to, .. } = *operation;
-        match operation.work {
-            Work::Leave(Leave::Patched) | Work::Join(Join::Patched) => Some((from, to)),
-            Work::Join(Join::Withdrawing) => Some((to, from)),
-            Work::Leave(_) | Work::Join(_) | Work::Forget => None,
+        let (from, to) = match operation.work {
+            Work::Leave(Leave::Patched) | Work::Join(Join::Patched) => (operation.from, operation.to),
+            Work::Join(Join::Withdrawing) => (operation.to, operation.from),
+            Work::Leave(_) | Work::Join(_) | Work::Forget => return None,
+        };
+        let mut why = explain::operation(operation);
+        if let Some(reason) = stored.reason_of_change(from, to) {
+            why = format!("{reason}; {why}");
         }
+        Some(ScaleAttempt {
+            target_uid: operation.target.clone(),
+            taken_from: None,
+            from,
+            to,
+            at: now,
+            line: format!("{}: {from} -> {to}: {why}", whole_seconds(now)),
+            why,
+        })
     }
 
     /// Returns the HTTP error with which a member responded to the last drain, undo or forget request.

@@ -14,14 +14,14 @@ use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{
     ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
-use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG};
+use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG, Summary};
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
 use autoscaler_core::removal::Delay;
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use super::{applied_zero, summary};
+use super::applied_zero;
 use crate::act::{Acted, Effect};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
@@ -103,43 +103,31 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
 }
 
 /// Sets the four conditions that every autoscaler has.
-pub(super) fn update(conditions: &mut Vec<Condition>, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+pub(super) fn update(
+    conditions: &mut Vec<Condition>,
+    autoscaler: &Autoscaler,
+    acted: &Acted,
+    summary: &Summary,
+    now: Timestamp,
+) {
     let findings = match acted {
         Acted::Blocked(blocked) => blocked_findings(blocked),
         Acted::Decided { decided, effect } => {
             let limited = scaling_limited(decided);
             let able = able_to_scale(conditions, &autoscaler.membership, decided, effect, &limited);
             [
-                (ConditionType::Ready, ready(decided)),
+                (ConditionType::Ready, ready(decided, summary)),
                 (ConditionType::ScalingActive, scaling_active(decided)),
                 (ConditionType::AbleToScale, able),
                 (ConditionType::ScalingLimited, limited),
             ]
         }
     };
-    set(conditions, findings, &autoscaler.snapshot, now);
+    set_conditions(conditions, findings, &autoscaler.snapshot, now);
 }
 
-/// Sets the two membership conditions, or removes them if there is no membership report.
-pub(super) fn update_membership(
-    conditions: &mut Vec<Condition>,
-    snapshot: &Snapshot,
-    membership: &MembershipState,
-    now: Timestamp,
-) {
-    let Some(report) = membership.report() else {
-        let of_membership = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
-        conditions.retain(|condition| of_membership.iter().all(|of| of.as_str() != condition.type_));
-        return;
-    };
-    let both = [
-        (ConditionType::MembershipHealthy, report.healthy.clone()),
-        (ConditionType::MembershipStable, report.stable.clone()),
-    ];
-    set(conditions, both, snapshot, now);
-}
-
-fn set(
+/// Sets these conditions for the generation of `snapshot`.
+pub(crate) fn set_conditions(
     conditions: &mut Vec<Condition>,
     findings: impl IntoIterator<Item = (ConditionType, Finding)>,
     snapshot: &Snapshot,
@@ -181,7 +169,7 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
     })
 }
 
-fn ready(decided: &Decided) -> Finding {
+fn ready(decided: &Decided, summary: &Summary) -> Finding {
     if let Some((_, message)) = &decided.fight {
         return (Status::False, reason::CONTENDED, message.clone());
     }
@@ -214,7 +202,7 @@ fn ready(decided: &Decided) -> Finding {
         None => unless_suspicious(reason::VALID_METRIC_FOUND, "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
-    let summary = summary(decided);
+    let summary = summary.explanation();
     let is_clipped = summary.chars().count() > MAX_SUMMARY;
     (status, reason, if is_clipped { summary } else { message })
 }

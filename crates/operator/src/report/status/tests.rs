@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_core::decision::Rescale;
 use autoscaler_core::membership::Operation;
 use autoscaler_core::{
