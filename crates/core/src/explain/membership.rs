@@ -6,13 +6,18 @@ use crate::membership::{AbortCause, Aborts, Ended, Idle, Join, Leave, Operation,
 /// Describes an operation and its phase, such as "scaling down from 5 to 4: VerneMQ@vernemq-4 is being drained, step
 /// hard".
 pub fn operation(operation: &Operation) -> String {
+    operation_with(operation, cause_of)
+}
+
+/// Describes an operation like [`operation`], with the caller's words for the cause of an abort.
+pub fn operation_with(operation: &Operation, cause_of: impl Fn(AbortCause) -> String) -> String {
     let Operation { from, to, goal, .. } = operation;
     let aim = if goal == to || *goal == *from {
         String::new()
     } else {
         format!(" on the way to {goal}")
     };
-    let phase = phase(operation);
+    let phase = phase(operation, cause_of);
     match operation.work {
         Work::Leave(Leave::Aborting {
             cause: AbortCause::Leftover,
@@ -29,7 +34,7 @@ pub fn operation(operation: &Operation) -> String {
     }
 }
 
-fn phase(operation: &Operation) -> String {
+fn phase(operation: &Operation, cause_of: impl Fn(AbortCause) -> String) -> String {
     let name = &operation.member.name;
     let step = |index: usize| match operation.plan.steps.get(index) {
         Some(step) => format!("step {}", step.name),
@@ -147,6 +152,11 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
 
 /// Describes how an operation ended.
 pub fn ended(operation: &Operation, ended: Ended) -> String {
+    ended_with(operation, ended, cause_of)
+}
+
+/// Describes how an operation ended like [`ended`], with the caller's words for the cause of an abort.
+pub fn ended_with(operation: &Operation, ended: Ended, cause_of: impl Fn(AbortCause) -> String) -> String {
     let Operation { from, to, .. } = operation;
     let name = &operation.member.name;
     match (operation.work, ended) {

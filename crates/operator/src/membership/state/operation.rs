@@ -6,7 +6,7 @@ use autoscaler_api::conditions::clip;
 use autoscaler_api::status::{MAX_DOING, Summary};
 use autoscaler_api::{MembershipStatus, OperationStatus};
 use autoscaler_core::explain::{membership as explain, whole_seconds};
-use autoscaler_core::membership::{Ended, Event, Join, Leave, Member, Operation, Work};
+use autoscaler_core::membership::{AbortCause, Ended, Event, Join, Leave, Member, Operation, Work};
 use autoscaler_core::{Replicas, Seconds};
 use autoscaler_member_client::Acted;
 use jiff::Timestamp;
@@ -313,12 +313,20 @@ impl MembershipState {
         matches!(work, Some(Work::Leave(Leave::Aborting { .. })))
     }
 
-    pub(crate) fn recommendation(&self) -> Option<&str> {
-        self.execution.recommendation.as_deref()
+    /// Describes the cause of an abort, with the name of the closed gate or the metric's recommendation. A new leader
+    /// knows neither.
+    pub(crate) fn describe_cause(&self, cause: AbortCause) -> String {
+        let text = explain::cause_of(cause);
+        match (cause, &self.execution.closed_gate, &self.execution.recommendation) {
+            (AbortCause::Gate, Some(gate), _) => format!("the gate {gate} closed"),
+            (AbortCause::Load, _, Some(recommendation)) => format!("{text} ({recommendation})"),
+            _ => text,
+        }
     }
 
-    pub(crate) fn closed_gate(&self) -> Option<&str> {
-        self.execution.closed_gate.as_deref()
+    /// Describes an operation and its phase, with the details of an abort's cause.
+    pub(crate) fn describe(&self, operation: &Operation) -> String {
+        explain::operation_with(operation, |cause| self.describe_cause(cause))
     }
 
     /// Returns whether the last check found the operation stalled.

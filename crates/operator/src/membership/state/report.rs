@@ -20,6 +20,8 @@ pub(crate) struct MembershipReport {
     pub events: Vec<EventNote>,
     /// The entry for the list of decisions, if the check changed the replicas.
     pub line: Option<String>,
+    /// The warnings about pod settings that `healthy` includes.
+    pub pod_warnings: Vec<String>,
     /// The API server's error, if it has rejected the scale write at least twice in a row.
     pub refused: Option<String>,
 }
@@ -33,6 +35,7 @@ impl MembershipReport {
             doing: None,
             events: Vec::new(),
             line: None,
+            pod_warnings: Vec::new(),
             refused: None,
         }
     }
@@ -43,10 +46,11 @@ impl MembershipReport {
         Self::new(finding.clone(), finding)
     }
 
-    /// Sets `MembershipHealthy` to `False`, and adds to its message that a member rejected the credential.
-    pub(crate) fn name_rejection(&mut self, rejection: &str) {
+    /// Sets `MembershipHealthy` to `False`, and adds to its message that a member rejected the credential. The
+    /// message about silent members already lists the check's `trouble`.
+    pub(crate) fn name_rejection(&mut self, rejection: &str, trouble: &[String]) {
         match &mut self.healthy {
-            (Status::False, _, message) if message.contains(rejection) => {}
+            (Status::False, reason::MEMBER_SILENT, _) if trouble.iter().any(|it| it == rejection) => {}
             (Status::False, _, message) => *message = format!("{message}; {rejection}"),
             other => *other = (Status::False, reason::MEMBER_SILENT, rejection.to_owned()),
         }

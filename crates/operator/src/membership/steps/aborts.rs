@@ -1,5 +1,4 @@
-//! Adds to the messages of an aborted leave what the stored operation lacks: the closed gate, the metric's
-//! recommendation, and the member's restart.
+//! Describes the end of an operation, with the details of an abort that the stored operation lacks.
 
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
@@ -15,7 +14,7 @@ pub(super) fn describe_end(
     membership: &MembershipState,
     check: Option<&MemberCheck>,
 ) -> String {
-    let mut text = explain::ended(operation, ended);
+    let mut text = explain::ended_with(operation, ended, |cause| membership.describe_cause(cause));
     let Ended::Aborted(cause) = ended else { return text };
     let was_draining = matches!(operation.work, Work::Leave(Leave::Aborting { .. })) && cause != AbortCause::Leftover;
     if was_draining && check.is_some_and(|check| has_restarted(operation, check)) {
@@ -23,25 +22,11 @@ pub(super) fn describe_end(
             "removing {} was aborted: {}; the member restarted during the leave, which disconnected its clients and may \
              have lost messages or writes: check the events and the liveness probe of its pod",
             operation.member.name,
-            explain::cause_of(cause)
+            membership.describe_cause(cause)
         );
     }
     if let Some(error) = membership.act_error() {
         text = format!("{text} ({error})");
-    }
-    name_cause(&text, membership)
-}
-
-/// Puts the name of the closed gate, or the metric's recommendation, into a message about an abort. A new leader knows
-/// neither.
-pub(super) fn name_cause(text: &str, membership: &MembershipState) -> String {
-    let mut text = text.to_owned();
-    if let Some(gate) = membership.closed_gate() {
-        text = text.replace(&explain::cause_of(AbortCause::Gate), &format!("the gate {gate} closed"));
-    }
-    if let Some(recommendation) = membership.recommendation() {
-        let cause = explain::cause_of(AbortCause::Load);
-        text = text.replace(&cause, &format!("{cause} ({recommendation})"));
     }
     text
 }

@@ -7,7 +7,6 @@ use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
 
-use super::aborts::name_cause;
 use super::member_check::MemberCheck;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
@@ -22,7 +21,16 @@ pub(super) fn stable_during_operation(
     wait: Option<Described>,
     requests: &Requests,
 ) -> (Finding, String) {
-    let doing = explain::operation(operation);
+    stable_while_doing(operation, explain::operation(operation), wait, requests)
+}
+
+/// Returns the same as [`stable_during_operation`], with `doing` as the description of the operation.
+pub(super) fn stable_while_doing(
+    operation: &Operation,
+    doing: String,
+    wait: Option<Described>,
+    requests: &Requests,
+) -> (Finding, String) {
     let (reason, doing) = match wait {
         Some(Described { reason, sentence }) => (reason, format!("{doing}; {sentence}")),
         None => (None, doing),
@@ -232,11 +240,7 @@ pub(super) fn advanced(before: &Operation, after: &Operation, membership: &Membe
         Work::Leave(Leave::Aborting { .. }) => (reason::OPERATION_ABORTING, true),
         Work::Leave(_) | Work::Join(_) | Work::Forget => (reason::OPERATION_ADVANCED, false),
     };
-    Some(EventNote::operation(
-        reason,
-        is_warning,
-        name_cause(&explain::operation(after), membership),
-    ))
+    Some(EventNote::operation(reason, is_warning, membership.describe(after)))
 }
 
 fn step(operation: &Operation) -> Option<&str> {

@@ -117,7 +117,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         None => execute::begin(context, parts, &check, &intent),
     };
     if let Some(rejection) = &check.rejection {
-        report.name_rejection(rejection);
+        report.name_rejection(rejection, &check.trouble);
     }
     if was_idle {
         permissions::verify(context, parts, &check, &mut report).await;

@@ -136,7 +136,8 @@ pub(super) async fn advance(
         wait = waits::unmoved_step(&before, &after).or(wait);
     }
     let described = wait.as_ref().map(|wait| waits::describe(&after, wait, check));
-    let (stable, doing) = conditions::stable_during_operation(&shown(&after), described, &parts.snapshot.requests);
+    let doing = parts.membership.describe(&shown(&after));
+    let (stable, doing) = conditions::stable_while_doing(&shown(&after), doing, described, &parts.snapshot.requests);
     let mut report = MembershipReport::new(conditions::healthy(check, Some(&after)), stable);
     if wait.is_some()
         && let Some(error) = parts.membership.act_error()
@@ -150,8 +151,7 @@ pub(super) async fn advance(
             obstacle = conditions::without_majority(&check.world, machine.quorum, parts.membership.past().agreed);
         }
     }
-    report.stable.2 = aborts::name_cause(&report.stable.2, parts.membership);
-    report.doing = Some(aborts::name_cause(&doing, parts.membership));
+    report.doing = Some(doing);
     if let Some(why) = obstacle {
         report.add(why);
     }

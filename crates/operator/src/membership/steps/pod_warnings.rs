@@ -59,7 +59,8 @@ impl UnsafeProbe {
 /// Adds a warning to `MembershipHealthy`, and sends it as an event unless the `last` report had it.
 pub(super) fn report(warning: String, report: &mut MembershipReport, last: Option<&MembershipReport>) {
     report.healthy.2 = format!("{}; {warning}", report.healthy.2);
-    if !last.is_some_and(|last| last.healthy.2.contains(&warning)) {
+    report.pod_warnings.push(warning.clone());
+    if !last.is_some_and(|last| last.pod_warnings.contains(&warning)) {
         let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, warning);
         report.events.insert(0, event);
     }
