@@ -10,7 +10,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::decision::MetricStep;
-use autoscaler_core::{Cause, Replicas, Seconds, explain};
+use autoscaler_core::{Cause, Replicas, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -22,6 +22,7 @@ use crate::autoscaler::Autoscaler;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::autoscaler::spec::effective_mode;
 use crate::autoscaler::status::StoredStatus;
+use crate::busy_pods::status::busy_pods_removed;
 use crate::context::Context;
 use crate::evaluate::decide::Decided;
 use crate::membership::state::MembershipState;
@@ -293,18 +294,6 @@ fn never_seen(autoscaler: &mut Autoscaler, acted: &Acted) -> Option<EventNote> {
     }
     let reason = reason::METRIC_NEVER_SEEN.to_owned();
     Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
-}
-
-/// Returns an event if a scale-down may remove busy pods. It is a warning unless `maxWaitSeconds` is 0 (R34).
-fn busy_pods_removed(acted: &Acted) -> Option<EventNote> {
-    let Decided { decision, seen, .. } = acted.decided()?;
-    let message = explain::busy_pods_removed(decision.trail.removal.as_ref()?)?;
-    let is_expected = seen.spec.busy_pods.as_ref()?.max_wait == Seconds::ZERO;
-    Some(EventNote::condition(
-        is_expected,
-        reason::BUSY_PODS_REMOVED.to_owned(),
-        message,
-    ))
 }
 
 /// Returns the pending membership events and removes them from `membership`. Adds an event for each important condition

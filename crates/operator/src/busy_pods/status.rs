@@ -1,14 +1,17 @@
-//! Reports the state of `spec.busyPods` in the status (R34).
+//! Reports the state of `spec.busyPods` in the status and in events (R34).
 
 use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
-use autoscaler_core::explain::whole_seconds;
+use autoscaler_api::conditions::reason;
+use autoscaler_core::{Seconds, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::act::Acted;
+use crate::api_server::events::EventNote;
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::state::BusyPodsState;
+use crate::evaluate::decide::Decided;
 
 /// Sets the field that the next leader needs, and the condition.
 pub(crate) fn set_busy_pods(
@@ -19,7 +22,7 @@ pub(crate) fn set_busy_pods(
 ) {
     let busy_pods = autoscaler.busy_pods.as_deref();
     let waiting_since = busy_pods.and_then(|it| it.waiting_since);
-    status.scale_down_waiting_since = waiting_since.map(|at| Time(whole_seconds(at)));
+    status.scale_down_waiting_since = waiting_since.map(|at| Time(explain::whole_seconds(at)));
     if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
         return;
     }
@@ -40,4 +43,16 @@ fn able_to_select(busy_pods: &BusyPodsState) -> Option<(FeatureReason, String)> 
         ),
         (None, None, None) => (feature::IDLE_PODS_FIRST, "the query of busyPods works".to_owned()),
     })
+}
+
+/// Returns an event if a scale-down may remove busy pods. It is a warning unless `maxWaitSeconds` is 0.
+pub(crate) fn busy_pods_removed(acted: &Acted) -> Option<EventNote> {
+    let Decided { decision, seen, .. } = acted.decided()?;
+    let message = explain::busy_pods_removed(decision.trail.removal.as_ref()?)?;
+    let is_expected = seen.spec.busy_pods.as_ref()?.max_wait == Seconds::ZERO;
+    Some(EventNote::condition(
+        is_expected,
+        reason::BUSY_PODS_REMOVED.to_owned(),
+        message,
+    ))
 }
