@@ -4,57 +4,17 @@
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
-mod access;
-mod admission;
-mod advice;
-mod backends;
-mod brokers;
-mod busy_pods;
-mod clock;
-mod contention;
-mod describe;
-mod examples;
-mod faults;
-mod field;
-mod forecast;
-mod gated;
-mod granted;
-mod history;
-mod hpa;
+mod data;
+mod diagnosis;
+mod install;
 mod integrations;
-mod latency;
-mod leader;
-mod logs;
-mod manifests;
 mod membership;
-mod on_call;
-mod operator;
-mod overload;
-mod pace;
-mod per_pod;
 mod plugin;
-mod proxy;
-mod queue;
-mod rbac;
-mod reaction;
-mod ready_policy;
-mod real_queues;
-mod recipes;
-mod scale_to_zero;
+mod process;
+mod real;
 mod scaling;
-mod schedules;
-mod scrape_phase;
-mod second_plane;
-mod series;
-mod shared;
-mod side_by_side;
-mod source_load;
-mod sources;
-mod stalls;
-mod steady_state;
-mod suppliers;
+mod support;
 mod targets;
-mod test_env;
-mod untidy_data;
-mod witness;
-mod writers;
+
+// Tests in every folder import these modules, so they have short paths.
+use support::{access, brokers, gated, operator, second_plane, shared, test_env};

@@ -1,5 +1,5 @@
-//! Runs the queries of `docs/guide/recipes.md` against a real kube-state-metrics. `tests/apiserver/recipes.rs` tests how
-//! the operator scales on them.
+//! Runs the queries of `docs/guide/recipes.md` against a real kube-state-metrics. `tests/apiserver/scaling/recipes.rs`
+//! tests how the operator scales on them.
 
 use acceptance::docs::{marked, spec_of};
 use autoscaler_testkit::node::Monitoring;

@@ -63,7 +63,7 @@ extended-apiserver: test-programs
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
 	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
-		$(addprefix --skip=,shared_inputs ::time_of_ membership:: backends:: side_by_side:: real_queues:: integrations:: reaction::) $(FILTER)
+		$(addprefix --skip=,shared_inputs ::time_of_ integrations:: membership:: real::) $(FILTER)
 
 # Optimized, because the model check visits millions of states.
 .PHONY: test-model
@@ -91,7 +91,7 @@ test-shared: binaries ## Run the tests that read third-party manifests and load 
 .PHONY: test-backends
 test-backends: binaries ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
 	@$(PROGRAMS)/testkit binaries backends
-	BACKENDS_FILTER='$(FILTER)' $(SUITE) --nocapture backends::
+	BACKENDS_FILTER='$(FILTER)' $(SUITE) --nocapture real::backends::
 
 .PHONY: test-membership
 test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
@@ -114,7 +114,7 @@ test-membership-main: binaries ## Run the part of test-membership that CI runs
 test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and print the guide's figures (needs micromamba; FILTER=Kafka)
 	@$(call packages,mvn,maven)
 	@# Few tests at once, because workers that wait for a processor would distort the figures.
-	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),real_queues::)
+	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),real::queues::)
 
 # Runs in its own network namespace, because these controllers listen on every address.
 IN_OWN_NETWORK = $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver \
@@ -166,7 +166,7 @@ membership-numbers: binaries ## Measure the guarantees of docs/benchmarks.md wit
 .PHONY: test-side-by-side
 test-side-by-side: binaries ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)
 	@# The output has the counts of differences, so it is shown even on success.
-	$(SUITE) --nocapture side_by_side::
+	$(SUITE) --nocapture real::side_by_side::
 
 # The oldest supported version. Up to 1.33, the API server estimates the cost of a CRD's CEL rules differently.
 OLDEST := $(CACHE)/tools/kubernetes-1.30.3
@@ -258,12 +258,12 @@ latency-numbers: binaries ## Measure how a latency target follows a step of the 
 .PHONY: reaction-numbers
 reaction-numbers: binaries ## Measure how soon the README's autoscaler and the HPA follow a tripled request rate, and test it with rollouts, failed scrapes and late samples
 	@# The tests mostly wait, so all run at once. Each of about 900 pods has an exporter with its own port.
-	ulimit -Sn 4096 && $(SUITE) --nocapture --test-threads 3 reaction::$(FILTER)
+	ulimit -Sn 4096 && $(SUITE) --nocapture --test-threads 3 real::reaction::$(FILTER)
 
 .PHONY: source-numbers
 source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)
 	@# One at a time, because one test's operator watches all namespaces.
-	$(SUITE) --nocapture --test-threads 1 source_load::$(FILTER)
+	$(SUITE) --nocapture --test-threads 1 data::source_load::$(FILTER)
 
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one

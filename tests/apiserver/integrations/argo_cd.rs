@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::application::{Application, Source, start_argo_cd};
 use super::{counts_until, on_own_plane};
+use crate::targets::writers::handover::EDITOR;
 use crate::test_env::{TestEnv, assert_mentions};
-use crate::writers::handover::EDITOR;
 
 const RELEASE: &str = "sed -i 's/image: none/image: newer/' web.yaml";
 

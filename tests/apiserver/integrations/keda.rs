@@ -145,7 +145,7 @@ async fn r22_keda_serves_a_redis_list_while_the_operator_scales() {
 #[ignore = "needs its own network: make test-integrations"]
 async fn r22_keda_serves_a_cron_trigger_and_a_formula_and_a_sleeping_target_wakes() {
     let (env, _keda, redis) = start().await;
-    let times = crate::schedules::schedule("now", "minReplicas", 3, 0);
+    let times = crate::scaling::schedules::schedule("now", "minReplicas", 3, 0);
     let [start, end] = ["from", "until"].map(|field| {
         let (hour, minute) = times[field].as_str().unwrap().split_once(':').unwrap();
         format!("{minute} {hour} * * *")

@@ -11,8 +11,8 @@ use super::member_cluster::TIMEOUT;
 use super::midway::Disturbance;
 use super::walk::crash_case::CrashCase;
 use super::walk::point::{HARD, REOPEN, RESIZE, effect};
+use crate::targets::writers::policies::{self, allow_only};
 use crate::test_env::{Operator, assert_contains};
-use crate::writers::policies::{self, allow_only};
 
 /// The ID of a client that never disconnects. Its session keeps the member from finishing its leave.
 /// The space keeps the step `move` from disconnecting this client.

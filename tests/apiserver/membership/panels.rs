@@ -3,7 +3,7 @@
 use autoscaler_api::conditions::reason;
 
 use super::member_cluster::MemberCluster;
-use crate::manifests::dashboard::{MEMBERS, all_show_something, queries};
+use crate::install::manifests::dashboard::{MEMBERS, all_show_something, queries};
 
 #[tokio::test]
 #[ignore = "slow: make test-membership"]

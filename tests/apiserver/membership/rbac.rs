@@ -11,7 +11,7 @@ use kube::api::DeleteParams;
 
 use super::member_cluster::MemberCluster;
 use crate::access::rights_in_file;
-use crate::manifests::guard;
+use crate::install::manifests::guard;
 use crate::plugin::as_admin;
 use crate::test_env::TestEnv;
 

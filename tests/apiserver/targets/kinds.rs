@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::rollout::set_node_selector;
 use crate::brokers;
-use crate::suppliers::turn_unready;
+use crate::data::suppliers::turn_unready;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
 #[tokio::test]

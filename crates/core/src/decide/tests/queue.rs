@@ -1,4 +1,4 @@
-//! Tests of decisions with `spec.queue` (R39). `tests/apiserver/queue.rs` combines it with the other features.
+//! Tests of decisions with `spec.queue` (R39). `tests/apiserver/scaling/queue.rs` combines it with the other features.
 
 use rstest::rstest;
 

@@ -1,5 +1,5 @@
-//! Tests of request deadlines and response caching, in virtual time. `tests/apiserver/hpa` covers the same requests
-//! through a real API server.
+//! Tests of request deadlines and response caching, in virtual time. `tests/apiserver/scaling/hpa` covers the same
+//! requests through a real API server.
 
 use std::convert::Infallible;
 use std::sync::Mutex;

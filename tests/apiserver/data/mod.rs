@@ -1,0 +1,10 @@
+//! Metric sources: their faults, their late, lost and doubled data, and the load on them.
+
+mod faults;
+mod field;
+mod scrape_phase;
+mod series;
+mod source_load;
+mod sources;
+pub(crate) mod suppliers;
+mod untidy_data;

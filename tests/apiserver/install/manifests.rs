@@ -1,0 +1,107 @@
+//! The manifests in `config/` are accepted by a real API server, become available, and are hardened.
+
+pub(crate) mod dashboard;
+pub(crate) mod guard;
+mod guide;
+mod hardening;
+mod installer;
+mod monitoring;
+mod policy;
+mod rendered;
+mod user_roles;
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use autoscaler_testkit::wait::eventually;
+use serde_json::Value;
+
+use crate::install::examples::service_monitors_are_served;
+use crate::shared::{plane, repository};
+use crate::test_env::DEADLINE;
+pub(crate) use rendered::Rendered;
+use rendered::directory;
+
+/// The directories of `config/` that `kubectl apply -k` accepts. The tests call them targets.
+const TARGETS: [&str; 10] = [
+    "crd",
+    "default",
+    "guard",
+    "manager",
+    "monitoring",
+    "namespaced",
+    "network",
+    "priority",
+    "rbac",
+    "strict",
+];
+
+#[test]
+fn every_config_directory_is_tested() {
+    let entries = fs::read_dir(repository().join("config")).unwrap();
+    let directories = entries
+        .map(|entry| entry.unwrap())
+        .filter(|entry| entry.path().is_dir());
+    let names: BTreeSet<String> = directories
+        .map(|entry| entry.file_name().into_string().unwrap())
+        .collect();
+    // These have their own tests. Profiles cannot be applied until their CRD is served.
+    let tested = TARGETS
+        .into_iter()
+        .chain(["profiles", "chart", "overlays", "values"])
+        .map(str::to_owned);
+    assert_eq!(names, tested.collect());
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn every_kustomization_is_accepted_under_restricted_pod_security() {
+    let plane = plane().await;
+    let namespace = directory("default").join("namespace.yaml");
+    plane.apply_file(&namespace).await.unwrap();
+    service_monitors_are_served().await;
+    prometheus_rules_are_served().await;
+    for target in TARGETS {
+        let directory = directory(target).display().to_string();
+        let arguments = ["apply", "--dry-run=server", "--kustomize", &directory];
+        let output = plane.kubectl(&arguments).await.unwrap();
+        // An empty stderr also rules out Pod Security warnings, which the namespace's labels enable.
+        assert_eq!((output.success, output.stderr.as_str()), (true, ""), "{target}");
+    }
+
+    let default = directory("default").display().to_string();
+    // Retry, because other tests may be applying the same cluster-scoped objects.
+    eventually("the default is applied", DEADLINE, || async {
+        let output = plane.kubectl(&["apply", "--kustomize", &default]).await.unwrap();
+        output.success.then_some(()).ok_or(output.stderr)
+    })
+    .await;
+    let get = [
+        "get",
+        "deployment",
+        "metric-autoscaler",
+        "--namespace=metric-autoscaler",
+        "--output=json",
+    ];
+    eventually("two replicas are available", DEADLINE, || async {
+        let output = plane.kubectl(&get).await.unwrap();
+        let deployment: Value = serde_json::from_str(&output.stdout).unwrap();
+        let available = deployment["status"]["availableReplicas"] == 2;
+        available.then_some(()).ok_or(deployment["status"].to_string())
+    })
+    .await;
+}
+
+async fn prometheus_rules_are_served() {
+    let plane = plane().await;
+    plane
+        .apply(include_str!("manifests/prometheus-rule.yaml"))
+        .await
+        .unwrap();
+    let list = ["get", "prometheusrules", "--all-namespaces"];
+    eventually("PrometheusRules are served", DEADLINE, || async {
+        let output = plane.kubectl(&list).await.unwrap();
+        output.success.then_some(()).ok_or(output.stderr)
+    })
+    .await;
+}

@@ -1,0 +1,6 @@
+//! The CRDs, manifests, permissions and examples that users apply.
+
+mod admission;
+mod examples;
+pub(crate) mod manifests;
+mod rbac;

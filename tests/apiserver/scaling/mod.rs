@@ -1,0 +1,14 @@
+//! Each feature of the spec that decides the replica count.
+
+mod busy_pods;
+mod forecast;
+mod hpa;
+mod latency;
+mod pace;
+pub(crate) mod per_pod;
+mod queue;
+mod ready_policy;
+mod recipes;
+mod scale_to_zero;
+pub(crate) mod schedules;
+mod up_and_down;
