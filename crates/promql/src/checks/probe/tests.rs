@@ -1,4 +1,4 @@
-//! Unit tests of the probes. `tests/data_checks.rs` and `tests/real_prometheus.rs` run them against a real Prometheus.
+//! Unit tests of the probes. `tests/data_checks` and `tests/real_prometheus.rs` run them against a real Prometheus.
 
 use autoscaler_core::FailureClass;
 
