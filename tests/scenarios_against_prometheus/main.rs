@@ -185,9 +185,7 @@ impl Comparison<'_> {
         let theirs = client.measure(query, &pods, &contexts[0], deadline).await.checked;
         let mut pairs = vec![(own.clone(), comparable(theirs.clone()))];
         for context in &contexts {
-            let found = client
-                .probe(query, theirs.clone().into_result(), context, deadline)
-                .await;
+            let found = client.probe(query, theirs.clone(), context, deadline).await;
             pairs.push((probes.before_change(own.clone(), context), comparable(found)));
         }
         let different = pairs.iter().filter(|(own, found)| own != found);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
 use autoscaler_api::v1beta1::{self, Spec};
-use autoscaler_core::queue::QueuePart;
-use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy, Seconds};
-use autoscaler_promql::{Pick, PlannedQuery, ProbeContext};
+use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy};
+use autoscaler_evaluation::spec::CompiledSpec;
+use autoscaler_promql::{PlannedQuery, ProbeContext};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -104,21 +104,14 @@ impl Autoscaler {
 
     /// Returns the query and the context for a metric's data checks, if it has any.
     pub(crate) fn probe(&self, metric: &Metric) -> Option<(PlannedQuery, ProbeContext)> {
-        if !metric.spec.is_checked() {
-            return None;
-        }
-        let written = metric.spec.prometheus.as_ref()?;
-        let mut query = metric.query.clone()?;
-        if let Some(labels) = &written.series {
-            query = query.with_pick(Pick(labels.clone()), Duration::ZERO);
-        }
+        let compiled = metric.compiled.as_query().filter(|it| it.checks.is_checked)?;
         let context = ProbeContext {
             namespace: self.namespace.clone(),
-            interval: self.policy.interval.duration(),
-            reports_long_range: self.spec.membership.is_none() && QueuePart::from_name(metric.name()).is_none(),
-            ..ProbeContext::new(written.query.max_sample_age(query.look_back_seconds()).duration())
+            // The plugin does not know the target's pods.
+            per_pod: None,
+            ..compiled.checks.clone()
         };
-        Some((query, context))
+        Some((compiled.query.clone(), context))
     }
 
     /// Returns whether a CPU metric has a lower target value than in `other`.
@@ -148,20 +141,9 @@ impl Autoscaler {
         Draft { object, notes }: Draft,
     ) -> Result<Self> {
         let spec: Spec = serde_json::from_value(object["spec"].clone())?;
-        let plan = |(name, metric): (String, v1beta1::Metric)| {
-            let query = metric.query().map(|of| PlannedQuery::new(&of.query, of.look_back()));
-            (name, metric, query)
-        };
-        let planned: Vec<_> = spec.named_metrics().into_iter().map(plan).collect();
-        let parts: Vec<_> = spec.queue_parts().into_iter().map(plan).collect();
-        let look_back = |name: &str| {
-            let query = planned
-                .iter()
-                .chain(&parts)
-                .find_map(|(own, _, query)| if own == name { query.as_ref() } else { None });
-            query.map_or(Seconds::ZERO, PlannedQuery::look_back_seconds)
-        };
-        let policy = spec.policy(look_back)?;
+        let CompiledSpec { policy, metrics, .. } = CompiledSpec::new(&spec, Duration::ZERO)?;
+        let written = spec.named_metrics();
+        let (compiled, compiled_parts) = metrics.split_at(written.len());
         let index = |own: &v1beta1::Metric| {
             // A query without its own `dataChecks` has got that of the spec.
             let is_same = |written: &v1beta1::Metric| {
@@ -173,31 +155,24 @@ impl Autoscaler {
             };
             spec.metrics.iter().position(is_same).unwrap_or_default()
         };
-        let metrics = planned.into_iter().zip(policy.metrics.clone());
-        let metrics = metrics
-            .map(|((_, own, query), policy)| Metric {
+        let mut metrics = Vec::new();
+        for (((_, own), compiled), policy) in written.into_iter().zip(compiled).zip(&policy.metrics) {
+            metrics.push(Metric {
                 index: index(&own),
                 supports_forecast: own.forecast_obstacle().is_none(),
-                spec: own,
-                policy,
-                query,
-            })
-            .collect();
+                ..Metric::new(own, compiled, policy.clone())
+            });
+        }
         // The policy of the queue's metric is the last one. A part has no target value of its own.
-        let queue_parts = parts.into_iter().filter_map(|(name, own, query)| {
+        let parts = spec.queue_parts().into_iter().zip(compiled_parts);
+        let queue_parts = parts.filter_map(|((name, own), compiled)| {
             let policy = MetricPolicy {
                 name,
                 target: None,
                 when_missing: own.when_missing.unwrap_or_default().into(),
                 ..policy.metrics.last()?.clone()
             };
-            Some(Metric {
-                index: 0,
-                supports_forecast: false,
-                spec: own,
-                policy,
-                query,
-            })
+            Some(Metric::new(own, compiled, policy))
         });
         Ok(Self {
             queue_parts: queue_parts.collect(),

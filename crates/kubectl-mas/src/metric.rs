@@ -4,6 +4,7 @@ use autoscaler_api::v1beta1::{self, HpaSource};
 use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
+use autoscaler_evaluation::spec::{CompiledMetric, QueryMetric};
 use autoscaler_promql::metric_names::{is_duration, is_queue};
 use autoscaler_promql::mistakes::{QueryMistake, QueryUse, SeriesShape};
 use autoscaler_promql::plan::Pitfall;
@@ -16,12 +17,27 @@ pub(crate) struct Metric {
     pub(crate) index: usize,
     pub(crate) spec: v1beta1::Metric,
     pub(crate) policy: MetricPolicy,
+    /// The metric as the operator compiles it.
+    pub(crate) compiled: CompiledMetric,
+    /// The query of `compiled`, if it has one.
     pub(crate) query: Option<PlannedQuery>,
     /// Whether `spec.forecast` applies to this metric, if it is set.
     pub(crate) supports_forecast: bool,
 }
 
 impl Metric {
+    /// Creates a metric that is not in `spec.metrics`.
+    pub(crate) fn new(spec: v1beta1::Metric, compiled: &CompiledMetric, policy: MetricPolicy) -> Self {
+        Self {
+            index: 0,
+            spec,
+            policy,
+            compiled: compiled.clone(),
+            query: compiled.as_query().map(|it| it.query.clone()),
+            supports_forecast: false,
+        }
+    }
+
     pub(crate) fn name(&self) -> &str {
         &self.policy.name
     }
@@ -122,9 +138,7 @@ impl Metric {
 
     /// Returns whether the query has a result without any series, as `... or vector(0)` does.
     pub(crate) fn has_default(&self) -> bool {
-        self.query
-            .as_ref()
-            .is_some_and(|query| query.plan().is_ok_and(|plan| plan.has_constant))
+        self.compiled.as_query().is_some_and(QueryMetric::has_constant)
     }
 
     /// Returns whether the query returns a quantile of a histogram.
@@ -173,19 +187,11 @@ impl Metric {
         !self.depends_on_replicas() && !self.is_memory() && !self.is_a_schedule()
     }
 
-    /// Returns the names of the series that the metric reads.
+    /// Returns the names of the series that the metric reads. CPU and memory have none.
     pub(crate) fn series_names(&self) -> Vec<String> {
-        let plans = self.query.iter().filter_map(|query| query.plan().ok());
-        let of_query = plans.flat_map(|plan| &plan.leaves).map(|leaf| leaf.selector.name());
-        let of_adapter = [
-            self.spec
-                .external
-                .as_ref()
-                .map(|external| external.metric.name.as_str()),
-            self.spec.object.as_ref().map(|object| object.metric.name.as_str()),
-            self.spec.pods.as_ref().map(|pods| pods.metric.name.as_str()),
-        ];
-        let all = of_query.chain(of_adapter.into_iter().flatten());
-        all.map(str::to_owned).collect()
+        if self.resource().is_some() {
+            return Vec::new();
+        }
+        self.compiled.series_names().into_iter().map(str::to_owned).collect()
     }
 }

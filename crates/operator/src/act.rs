@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use autoscaler_api::Mode;
 use autoscaler_core::{Change, ChangeCause, Decision, Replicas, explain};
+use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
@@ -12,17 +13,16 @@ use crate::api_server::queue::Priority;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
-use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
-use crate::evaluate::decide::{Decided, Plan};
-use crate::evaluate::observe::Blocked;
+use crate::evaluate::blocked::Blocked;
+use crate::evaluate::decided::Decided;
 use crate::own_metrics::ScaleWriteOutcome;
 use crate::queueing;
 use crate::status_store::store;
 use crate::workload::conflicts::{Conflict, Contender};
 use crate::workload::scale_target::{ScaleOutcome, TargetError, TargetView};
 
-/// The plan of an evaluation, together with the result of carrying it out.
+/// The result of an evaluation, and of carrying it out.
 #[derive(Debug)]
 pub(crate) enum Acted {
     /// The evaluation made a decision.
@@ -33,7 +33,7 @@ pub(crate) enum Acted {
         effect: Effect,
     },
     /// The evaluation could not make a decision.
-    Blocked(Box<Blocked>),
+    Blocked(Blocked),
 }
 
 /// The result of a scale write, or the reason why there was none.
@@ -57,11 +57,6 @@ pub(crate) enum Effect {
 }
 
 impl Acted {
-    /// Creates the result of a blocked evaluation.
-    pub(crate) fn blocked(blocked: Blocked) -> Self {
-        Self::Blocked(Box::new(blocked))
-    }
-
     /// Returns the time of the evaluation.
     pub(crate) fn at(&self) -> Timestamp {
         match self {
@@ -87,22 +82,25 @@ impl Acted {
     }
 }
 
-/// Carries out a plan by writing the desired replica count.
-pub(crate) async fn act(context: &Context, autoscaler: &mut Autoscaler, plan: Plan) -> Acted {
-    match plan {
-        Plan::Follow(mut decided) => {
-            let effect = match decided.decision.change() {
-                Some(change) if decided.seen.mode == Mode::Active => write(context, autoscaler, &decided, change).await,
-                Some(_) | None => Effect::Held,
-            };
-            if matches!(effect, Effect::Scaled { .. }) {
-                // The write has ended the tool's ownership. `target.applied_by` stays, because the Warning names it.
-                decided.seen.tool_ownership = None;
-            }
-            Acted::Decided { decided, effect }
-        }
-        Plan::Blocked(blocked) => Acted::Blocked(blocked),
+/// Writes the desired replica count, if the evaluation has decided on a change.
+pub(crate) async fn act(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    evaluated: Result<Box<Decided>, Blocked>,
+) -> Acted {
+    let mut decided = match evaluated {
+        Ok(decided) => decided,
+        Err(blocked) => return Acted::Blocked(blocked),
+    };
+    let effect = match decided.decision.change() {
+        Some(change) if decided.seen.mode == Mode::Active => write(context, autoscaler, &decided, change).await,
+        Some(_) | None => Effect::Held,
+    };
+    if matches!(effect, Effect::Scaled { .. }) {
+        // The write has ended the tool's ownership. `target.applied_by` stays, because the Warning names it.
+        decided.seen.tool_ownership = None;
     }
+    Acted::Decided { decided, effect }
 }
 
 /// Returns how long a write may wait in the request queue before the evaluation must restart. A scale-down that spares

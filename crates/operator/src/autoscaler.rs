@@ -3,13 +3,11 @@
 //! An evaluation borrows `memory` and `pods`, a status write borrows `status`, and a membership check borrows
 //! [`MembershipParts`].
 
-pub(crate) mod data_checks;
-pub(crate) mod latency;
 pub(crate) mod memory;
+pub(crate) mod mode;
 pub(crate) mod outdated_crd;
 pub(crate) mod queue_entry;
 pub(crate) mod scale_attempt;
-pub(crate) mod spec;
 pub(crate) mod status;
 
 use std::collections::VecDeque;
@@ -21,14 +19,13 @@ use autoscaler_api::status::Summary;
 use autoscaler_api::{SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds};
+use autoscaler_evaluation::spec::CompiledSpec;
 use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
-use self::data_checks::DataChecksState;
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
-use self::spec::CompiledSpec;
 use self::status::{StatusWrite, StoredStatus};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
@@ -53,8 +50,6 @@ pub(crate) struct Autoscaler {
     pub spec: Result<CompiledSpec, SpecError>,
     /// The history and other state that one evaluation passes to the next.
     pub memory: Memory,
-    /// The state of the data checks.
-    pub data_checks: DataChecksState,
     /// The watch of the target's pods, while evaluations need it.
     pub pods: Option<TargetPods>,
     /// The forecasts of the metrics, and their range queries in progress.
@@ -126,7 +121,6 @@ impl Autoscaler {
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
-            data_checks: DataChecksState::default(),
             memory,
             pods: None,
             forecasts: Forecasts::default(),
@@ -336,10 +330,8 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 }
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
-    match &snapshot.parsed {
-        Ok(spec) => CompiledSpec::new(&spec.whole()?, &snapshot.requests.lint_ignore, min_interval),
-        Err(error) => Err(error.clone()),
-    }
+    let spec = snapshot.parsed.as_ref().map_err(Clone::clone)?.whole()?;
+    Ok(CompiledSpec::new(&spec, min_interval)?.with_mistakes(&spec, &snapshot.requests.lint_ignore))
 }
 
 #[cfg(test)]

@@ -1,10 +1,9 @@
-//! Computes a target's desired replicas from the target and its metrics. Writes nothing to the cluster.
+//! The operator's side of an evaluation: it observes the target, and answers the queries of [`autoscaler_evaluation`].
+//! Writes nothing to the cluster.
 
-pub(crate) mod data_checks;
-pub(crate) mod decide;
-pub(crate) mod histories;
-pub(crate) mod latency;
-pub(crate) mod limiting_query;
+pub(crate) mod blocked;
+pub(crate) mod decided;
 pub(crate) mod observe;
+pub(crate) mod queries;
 pub(crate) mod query_deadline;
-pub(crate) mod read;
+pub(crate) mod seen;

@@ -19,14 +19,15 @@ use autoscaler_api::autoscaler::split_api_version;
 use autoscaler_api::v1beta1::ObjectReference;
 use autoscaler_core::per_pod::{PodPhase, PodSamples};
 use autoscaler_core::{Failure, FailureClass, Reading};
+use autoscaler_evaluation::spec::ApiMetric;
 use autoscaler_promql::single_flight::{Sharing, SingleFlight};
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, discovery};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-pub(crate) use self::metric::ApiMetric;
 use self::metric::{Api, escaped, query};
 use self::metric_list::MetricList;
+pub(crate) use self::resource::requests;
 use crate::api_server::client::RESPONSE_HEADER_TIMEOUT;
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::resources::resolves_to;
@@ -105,7 +106,10 @@ impl MetricsApi {
             let list = self.fetch(metric, scope, sharing, when.deadline).await?;
             let cached_for = SignedDuration::try_from(began.duration_since(list.received)).unwrap_or_default();
             let has_expired = |age| age > max_sample_age && age - cached_for <= max_sample_age;
-            if !metric.ages(&list, scope.pods, when.now).into_iter().any(has_expired) {
+            if !reading::ages(metric, &list, scope.pods, when.now)
+                .into_iter()
+                .any(has_expired)
+            {
                 return Ok(list);
             }
             // A sample has exceeded its maximum age while it was cached. Request it again, because the server might
@@ -115,7 +119,7 @@ impl MetricsApi {
                 .await
         });
         match response.await.unwrap_or(Err(Failure::of(FailureClass::Timeout))) {
-            Ok(list) => metric.read(&list, scope.pods, max_sample_age, when.now),
+            Ok(list) => reading::read(metric, &list, scope.pods, max_sample_age, when.now),
             Err(failure) => (Reading::Failed(failure), None),
         }
     }
@@ -133,7 +137,8 @@ impl MetricsApi {
             // Send the name in lower case first, as client-go does. After an HTTP 404, retry with the name as the user
             // wrote it, because some adapters know only that spelling.
             ApiMetric::External(written) => {
-                let lower = written.to_lowercase();
+                let mut lower = written.clone();
+                lower.name = lower.name.to_lowercase();
                 let differs = lower.name != written.name;
                 match self.find(&ApiMetric::External(lower), namespace, None, sharing).await {
                     Err(failure) if differs && failure.status == Some(404) => {
@@ -170,7 +175,7 @@ impl MetricsApi {
 
     /// Sends one request for a metric. `pods` is a label selector, which only per-pod metrics use.
     async fn find(&self, metric: &ApiMetric, namespace: &str, pods: Option<&str>, sharing: Sharing) -> Response {
-        let api = metric.api();
+        let api = Api::of(metric);
         let versions = || self.get(api, format!("/apis/{api}"), sharing);
         // Older adapters serve custom metrics only as v1beta1, and some newer adapters only as v1beta2.
         let version = if api == Api::Custom && versions().await?.serves("v1beta2") {

@@ -1,68 +1,55 @@
-//! Runs one evaluation of an autoscaler: observe, read, decide, act and report. The autoscaler's task calls
+//! Runs one evaluation of an autoscaler: observe, evaluate, act and report. The autoscaler's task calls
 //! `take_turn`, which calls `reconcile`.
 
-mod steps;
+mod evaluation;
+mod host;
 
 use tokio_util::sync::CancellationToken;
 
+use self::evaluation::evaluate;
 use crate::act::{Effect, act};
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::marks::update_marks;
 use crate::context::Context;
-use crate::evaluate::decide::{Decided, Plan};
+use crate::evaluate::observe::observe;
 use crate::membership::reconcile::{follow_decision, run_membership_check};
 use crate::own_metrics::EvaluationOutcome;
 use crate::report::{report, report_generation};
+use crate::throttle::Permit;
 
 /// The maximum number of attempts of one evaluation.
 const ATTEMPTS: usize = 3;
 
-/// Decides on a replica count, without changing it. Returns `None` if leadership ends first, which cancels `stop`.
-async fn evaluate(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    is_retry: bool,
-    stop: &CancellationToken,
-) -> Option<Plan> {
-    // 1. Observe the target's replicas. A missing target or an invalid spec blocks the evaluation.
-    let seen = match steps::observe(context, autoscaler, is_retry, stop).await? {
-        Ok(seen) => seen,
-        Err(blocked) => return Some(blocked),
-    };
-
-    // 2. Read each metric, from Prometheus or a metrics API. Stop if another autoscaler scales the same target.
-    let mut seen = steps::read(context, autoscaler, seen, stop).await?;
-    if let Some(conflict) = seen.conflict.take() {
-        return Some(Plan::conflicting(conflict, *seen, &mut autoscaler.memory));
-    }
-
-    // 3. Decide, with the HPA's formula, the stabilization windows and the cooldowns (`autoscaler_core::decide_with`).
-    let decided = Decided::new(seen, autoscaler);
-    // Before a change, probe whether the data is recent and complete, and decide again.
-    let decided = steps::check_data(context, autoscaler, decided, stop).await?;
-    let decided = steps::spare_busy_pods(context, autoscaler, decided, stop).await?;
-    Some(Plan::decided(decided, autoscaler.has_members(), &mut autoscaler.memory))
-}
-
-/// Runs all five steps. A write that has begun is finished and reported, even if leadership ends.
+/// Runs all four steps. A write that has begun is finished and reported, even if leadership ends.
 async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &CancellationToken) -> EvaluationOutcome {
     // The last evaluation has already reported any earlier write that it confirmed.
     autoscaler.memory.confirmed = None;
     for attempt in 1..=ATTEMPTS {
-        // Steps 1 to 3 use the newest spec, and a permit that limits the concurrent queries.
-        let permit = steps::permit(context, autoscaler).await;
+        // Steps 1 and 2 use the newest spec, and a permit that limits the concurrent queries.
+        let permit = permit(context, autoscaler).await;
         autoscaler.catch_up();
-        let evaluation = Box::pin(evaluate(context, autoscaler, attempt > 1, stop));
-        let all_listed = context.conflicts.completed();
-        let Some(plan) = permit.hold(evaluation, all_listed).await else {
+        let steps = Box::pin(async {
+            // 1. Observe the target's replicas. A missing target or an invalid spec blocks the evaluation.
+            let observed = Box::pin(observe(context, autoscaler, attempt > 1));
+            match stop.run_until_cancelled(observed).await? {
+                _ if stop.is_cancelled() => None,
+                Err(blocked) => {
+                    blocked.record(autoscaler.spec.as_ref().ok(), &mut autoscaler.memory);
+                    Some(Err(blocked))
+                }
+                // 2. Evaluate: read the metrics, decide, and check the data before a change.
+                Ok(seen) => evaluate(context, autoscaler, seen, stop).await,
+            }
+        });
+        let Some(evaluated) = permit.hold(steps, context.conflicts.completed()).await else {
             return EvaluationOutcome::Abandoned;
         };
 
-        // 4. Act: patch the target's scale subresource. Start again if the target or the spec has changed meanwhile.
+        // 3. Act: patch the target's scale subresource. Start again if the target or the spec has changed meanwhile.
         // Even after a slow query, the patch may wait for a fifth of the interval in the API request queue.
         let earliest_deadline = context.clock.boot().plus(autoscaler.interval() / 5);
         autoscaler.queue_entry.allow_until(earliest_deadline);
-        let mut acted = act(context, autoscaler, plan).await;
+        let mut acted = act(context, autoscaler, evaluated).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;
         }
@@ -72,10 +59,25 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         }
         follow_decision(context, autoscaler, &mut acted).await;
 
-        // 5. Report: write the status, events, metrics and log.
+        // 4. Report: write the status, events, metrics and log.
         return report(context, autoscaler, acted).await;
     }
     unreachable!("the last attempt always returns")
+}
+
+/// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs
+/// none, because its membership checks must not be delayed (M2).
+async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
+    if autoscaler.has_members() {
+        return Permit::default();
+    }
+    let began = context.clock.boot();
+    let source = autoscaler.spec.as_ref().ok().and_then(|spec| spec.sources().next());
+    let permit = context.throttle.permit(source.unwrap_or_default()).await;
+    let wait = context.clock.boot().since(began);
+    autoscaler.queue_entry.add_wait(wait);
+    autoscaler.queue_entry.throttled += wait;
+    permit
 }
 
 /// The kind of work that is due.

@@ -19,12 +19,12 @@ use crate::act::{Acted, Effect};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
+use crate::autoscaler::mode::effective_mode;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
-use crate::autoscaler::spec::effective_mode;
 use crate::autoscaler::status::StoredStatus;
 use crate::busy_pods::status::busy_pods_removed;
 use crate::context::Context;
-use crate::evaluate::decide::Decided;
+use crate::evaluate::decided::Decided;
 use crate::membership::state::MembershipState;
 use crate::own_metrics::{ConditionGauge, EvaluationOutcome, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use crate::workload::scale_target::OWNERSHIP_REMEDY;
@@ -215,9 +215,9 @@ fn operation(membership: &MembershipState) -> Option<OperationGauge> {
     })
 }
 
-fn readings(Decided { decision, seen, .. }: &Decided) -> Vec<ReadingGauges> {
+fn readings(Decided { decision, details, .. }: &Decided) -> Vec<ReadingGauges> {
     let reading = |step: &MetricStep| {
-        let forecast = seen.details.forecasts.get(&step.metric);
+        let forecast = details.forecasts.get(&step.metric);
         ReadingGauges {
             metric: step.metric.clone(),
             class: step.reading.class(),

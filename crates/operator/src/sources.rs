@@ -21,7 +21,7 @@ pub(crate) use chosen::ResolvedSources;
 use file::{Entry, Namespaces};
 
 /// The name of the source that the `--prometheus-*` flags define. Queries use it unless they name another source.
-pub(crate) const DEFAULT: &str = "default";
+pub(crate) const DEFAULT: &str = autoscaler_evaluation::spec::DEFAULT_SOURCE;
 
 /// The interval at which the sources file is checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

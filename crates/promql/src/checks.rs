@@ -71,10 +71,11 @@ use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
+pub use ranges::check_rates;
 use selected::Selected;
 pub use supplier::{KnownPods, SeriesLabels, Supplier};
 pub use timing::SampleTimes;
-pub use wake_check::ENDS_WITHIN;
+pub use wake_check::{ENDS_WITHIN, Origin, would_wake};
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
@@ -175,14 +176,6 @@ impl From<Reading> for Checked {
 }
 
 impl Checked {
-    /// Returns the result without its causes.
-    pub fn into_result(self) -> QueryResult {
-        QueryResult {
-            reading: self.reading,
-            amounts: self.amounts,
-        }
-    }
-
     /// Returns the samples of a `perPod` query that was sent at `now`.
     pub fn pod_samples(&self, query: &PlannedQuery, now: Timestamp) -> PodSamples {
         let since = now
@@ -246,14 +239,14 @@ pub async fn after_query<S: Store>(
 }
 
 /// Runs the checks that apply before a change of the replica count. Only a numeric reading that has not been probed yet
-/// is checked.
+/// is checked. The result has only the causes that these checks have found.
 pub async fn before_change<S: Store>(
     store: &S,
     plan: &QueryPlan,
-    result: QueryResult,
+    mut checked: Checked,
     context: &ProbeContext,
 ) -> Checked {
-    let mut checked = Checked::from(result);
+    checked.causes.clear();
     if !checked.reading.is_unprobed() {
         return checked;
     }

@@ -4,8 +4,8 @@
 //! text -> parse -> Scenario -> run -> Mismatches
 //! ```
 //!
-//! No code here reads a clock, and only `suite.rs` reads files. `operator.rs` simulates the operator around the core:
-//! probing, scaling, status writes and restarts. Query results are computed from the series in `series.rs`. The
+//! No code here reads a clock, and only `suite.rs` reads files. `operator.rs` runs the operator's evaluation, and
+//! simulates its scale writes, status writes and restarts. Query results are computed from the series in `series.rs`. The
 //! membership scenarios in `tests/model` share `text.rs`, `suite.rs` and `time.rs`.
 //!
 //! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
@@ -22,6 +22,7 @@ pub mod reasons;
 mod runner;
 pub mod scenario;
 pub mod series;
+mod source;
 pub mod suite;
 pub mod text;
 pub mod time;

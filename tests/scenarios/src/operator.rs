@@ -1,27 +1,28 @@
-//! Simulates the operator around the core, in the order of `crates/operator/src/reconcile.rs`: observe, decide, probe,
-//! decide again, act, write the status. The suites that run the real operator cover the rest.
+//! Runs the operator's evaluation, and simulates the rest of the operator: it observes the target, scales it, and writes
+//! the status. The suites that run the real operator cover those parts.
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
 
 use autoscaler_core::cap::Cap;
-use autoscaler_core::forecast::Forecaster;
+use autoscaler_core::forecast::{Forecast, Forecaster};
 use autoscaler_core::history::{Readiness, ReadinessLoss, ReadyReplicas, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::per_pod::Pod;
 use autoscaler_core::{
-    Change, ChangeCause, Continuity, Decision, Details, Failure, FailureClass, Finding, History, Inputs, MetricReading,
-    Observation, Reading, Replicas, Standing, Startup, explain,
+    Change, ChangeCause, Continuity, Decision, History, MetricPolicy, Observation, Reading, Replicas, Standing,
+    Startup, explain,
 };
-use autoscaler_promql::checks::DOWN_AFTER;
-use autoscaler_promql::{Checked, ProbeContext, Workload};
+use autoscaler_evaluation::spec::CompiledSpec;
+use autoscaler_evaluation::{Evaluation, Host, Memory, Target};
+use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::probe::Probes;
-use crate::reasons;
+use crate::probe::{NAMESPACE, STATEFUL_SET, at_once};
 use crate::runner::Form;
-use crate::scenario::{Answers, Metric, Mode, Next};
-use crate::time;
+use crate::scenario::{Mode, Next};
+use crate::source::{Health, ScenarioSource};
 use crate::world::{Status, World};
+use crate::{reasons, time};
 
 /// One operator process, from its start until it exits.
 pub(crate) struct Operator {
@@ -30,7 +31,7 @@ pub(crate) struct Operator {
     readiness_loss: ReadinessLoss,
     /// The time since which the target has had fewer Ready replicas than desired.
     not_ready_since: Option<Timestamp>,
-    cap: Option<Cap>,
+    memory: Memory,
     forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
     /// Whether the last status write succeeded or was unnecessary.
@@ -39,11 +40,38 @@ pub(crate) struct Operator {
     pub(crate) warns: bool,
     /// The offset of the operator's clock from the scenario's time.
     clock: SignedDuration,
-    /// The time since which the source has responded without a gap (R4).
-    answering_since: Option<SignedDuration>,
-    last_answer: Option<SignedDuration>,
-    /// The time at which the source last responded again after it was down (R2).
-    recovered: Option<SignedDuration>,
+    health: Health,
+}
+
+/// The operator, as the host of one evaluation.
+struct Turn<'a> {
+    source: ScenarioSource<'a>,
+    history: &'a mut History,
+    memory: &'a mut Memory,
+    forecasters: &'a mut BTreeMap<String, Forecaster>,
+}
+
+impl<'a> Host for Turn<'a> {
+    type Source = ScenarioSource<'a>;
+
+    fn source(&self) -> Self::Source {
+        self.source
+    }
+
+    async fn wait<T>(&mut self, _: &mut Target, answers: Pin<Box<impl Future<Output = T>>>) -> Option<T> {
+        Some(answers.await)
+    }
+
+    fn state(&mut self) -> (&mut History, &mut Memory) {
+        (self.history, self.memory)
+    }
+
+    fn forecast(&mut self, metric: &MetricPolicy, reading: &Reading, now: Timestamp) -> Option<Forecast> {
+        self.forecasters
+            .get_mut(&metric.name)?
+            .forecast(metric, reading, now)
+            .ok()
+    }
 }
 
 /// The result of one evaluation.
@@ -87,20 +115,20 @@ impl Operator {
         }
         let stored_loss = status.and_then(|status| status.readiness_loss.as_deref());
         let not_ready_since = status.and_then(|status| status.not_ready_since);
+        let mut memory = Memory::default();
+        memory.cap = status.and_then(|status| status.cap);
         Self {
             form,
             readiness_loss: history.resume_readiness_loss(stored_loss, not_ready_since, at),
             history,
             not_ready_since,
-            cap: status.and_then(|status| status.cap),
+            memory,
             forecasters,
             target_uid: status.map(|status| status.target_uid),
             flushed: true,
             warns: false,
             clock,
-            answering_since: None,
-            last_answer: None,
-            recovered: None,
+            health: Health::default(),
         }
     }
 
@@ -126,9 +154,22 @@ impl Operator {
             self.readiness_loss = ReadinessLoss::default();
         }
         self.target_uid = Some(world.target.uid);
-        let mut decision = self.decide(world, now);
-        let fight = decision.limit_in_fight(&world.object.spec.policy());
-        self.history = decision.history.clone();
+        let spec = world.object.spec.compiled();
+        let target = self.observe(&spec, world, now);
+        let health = &self.health;
+        let mut turn = Turn {
+            source: ScenarioSource { world, health, now },
+            history: &mut self.history,
+            memory: &mut self.memory,
+            forecasters: &mut self.forecasters,
+        };
+        let outcome = at_once(async {
+            let mut evaluation = Evaluation::read(&spec, target, &mut turn).await?;
+            let decided = evaluation.decide(&mut turn).await?;
+            Some(evaluation.finish(decided, &mut turn))
+        });
+        let autoscaler_evaluation::Outcome { decision, fight, .. } =
+            outcome.expect("no scenario abandons an evaluation");
         self.warns =
             decision.has_data_fault() && !matches!(decision.merged(), Some((_, wanted)) if wanted > decision.current);
         if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
@@ -138,7 +179,7 @@ impl Operator {
                 at: decision.at,
                 cause: ChangeCause::Ours,
             };
-            self.history.record_change(change, &world.object.spec.policy());
+            self.history.record_change(change, &spec.policy);
             world.target.resize(to, now);
         }
         let mut outcome = Outcome::from_decision(&decision);
@@ -151,31 +192,40 @@ impl Operator {
         self.history.not_before(time::timestamp(now + self.clock))
     }
 
-    fn decide(&mut self, world: &World, now: SignedDuration) -> Decision {
-        let at = self.clock(now);
-        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
-        self.note_readiness(world, now);
-        let (metrics, pods) = (&world.object.spec.metrics, world.target.pods.at(now));
-        let results: Vec<_> = metrics
-            .iter()
-            .map(|metric| self.read(metric, world, &pods, now))
-            .collect();
-        let cap = self.read_cap(world, now);
-        let decision = self.decide_on(&results, cap.as_ref(), world, now);
-        if !decision.needs_probe {
-            return decision;
+    fn observe(&mut self, spec: &CompiledSpec, world: &World, now: SignedDuration) -> Target {
+        self.note_readiness(spec, world, now);
+        let target = &world.target;
+        let skew = world.skew + self.clock;
+        let has_pods = world.object.spec.metrics.iter().any(|metric| metric.per_pod);
+        let started = self.readiness_loss.started();
+        Target {
+            now: self.clock(now),
+            observation: Observation {
+                replicas: target.replicas,
+                ready: target.ready(now),
+                readings: Vec::new(),
+                pods: has_pods.then(|| target.pods.at(now)),
+                rollout: target.rollout(),
+                clock_skew: (skew.abs() > allowed_skew(spec.policy.interval)).then_some(skew),
+                standing: match world.object.mode {
+                    Mode::Active => Standing::Acts,
+                    Mode::DryRun | Mode::Paused => Standing::Reports,
+                },
+            },
+            pods_error: None,
+            namespace: NAMESPACE.to_owned(),
+            name_pattern: Some(PodNames::for_stateful_set(STATEFUL_SET)),
+            serving_pods: None,
+            readiness_loss: self.readiness_loss.clone(),
+            startup: started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment)),
+            has_old_replica_set: target.has_old_replica_set,
+            leaver: None,
+            has_member_goal: false,
         }
-        let probe = |(metric, result): (&Metric, Checked)| {
-            let workload = Workload::new(replicas, ready, &decision.history, metric.look_back(), at);
-            self.probes(metric, world, now)
-                .before_change(result, &self.context(metric, workload))
-        };
-        let results: Vec<_> = metrics.iter().zip(results).map(probe).collect();
-        self.decide_on(&results, cap.as_ref(), world, now)
     }
 
-    fn note_readiness(&mut self, world: &World, now: SignedDuration) {
-        let (spec, target, at) = (&world.object.spec, &world.target, self.clock(now));
+    fn note_readiness(&mut self, spec: &CompiledSpec, world: &World, now: SignedDuration) {
+        let (target, at) = (&world.target, self.clock(now));
         let template = target.template.to_string();
         let version = format!(
             "{:?}",
@@ -187,131 +237,19 @@ impl Operator {
         observed.template = Some(&template);
         observed.version = &version;
         observed.progress_deadline = Startup::PROGRESS_DEADLINE;
-        let locking = spec.metrics.iter().filter(|it| it.is_checked);
-        let look_back = locking.map(Metric::look_back).max();
         let readiness = &mut self.history.readiness;
-        observed.record(readiness, &mut self.readiness_loss, &spec.policy(), look_back, at);
+        observed.record(
+            readiness,
+            &mut self.readiness_loss,
+            &spec.policy,
+            spec.lock_look_back(),
+            at,
+        );
         if observed.ready.is_some_and(|ready| ready < observed.replicas) {
             self.not_ready_since.get_or_insert(at);
         } else {
             self.not_ready_since = None;
         }
-    }
-
-    fn read_cap(&mut self, world: &World, now: SignedDuration) -> Option<Reading> {
-        let spec = &world.object.spec;
-        let query = spec.cap.as_ref()?;
-        let result = self.read(query, world, &[], now);
-        let needs_probe = |value| Cap::needs_probe(self.cap, value, world.target.replicas, spec.bounds);
-        if !result.reading.value().is_some_and(needs_probe) {
-            return Some(result.reading);
-        }
-        let context = query.context(self.workload(query, world, now));
-        Some(self.probes(query, world, now).before_change(result, &context).reading)
-    }
-
-    fn context(&self, metric: &Metric, workload: Workload) -> ProbeContext {
-        ProbeContext {
-            readiness_loss: self.readiness_loss.clone(),
-            ..metric.context(workload)
-        }
-    }
-
-    fn workload(&self, metric: &Metric, world: &World, now: SignedDuration) -> Workload {
-        let (replicas, ready) = (world.target.replicas, world.target.ready(now));
-        Workload::new(replicas, ready, &self.history, metric.look_back(), self.clock(now))
-    }
-
-    fn decide_on(
-        &mut self,
-        results: &[Checked],
-        cap: Option<&Reading>,
-        world: &World,
-        now: SignedDuration,
-    ) -> Decision {
-        let (spec, at) = (&world.object.spec, self.clock(now));
-        let mut readings = Vec::new();
-        let mut details = Details {
-            would_wake: Some(true),
-            cap: self.cap,
-            ..Details::default()
-        };
-        for (metric, result) in spec.metrics.iter().zip(results) {
-            let name = &metric.policy.name;
-            readings.push(MetricReading {
-                name: name.clone(),
-                reading: result.reading.clone(),
-                pods: metric.per_pod.then(|| result.pod_samples(&metric.planned, at)),
-            });
-            let findings = result.causes.iter().map(|cause| Finding::new(name, cause.clone()));
-            details.findings.extend(findings);
-        }
-        let skew = world.skew + self.clock;
-        let observation = Observation {
-            replicas: world.target.replicas,
-            ready: world.target.ready(now),
-            readings,
-            pods: spec
-                .metrics
-                .iter()
-                .any(|metric| metric.per_pod)
-                .then(|| world.target.pods.at(now)),
-            rollout: world.target.rollout(),
-            clock_skew: (skew.abs() > allowed_skew(spec.interval)).then_some(skew),
-            standing: match world.object.mode {
-                Mode::Active => Standing::Acts,
-                Mode::DryRun | Mode::Paused => Standing::Reports,
-            },
-        };
-        let policy = spec.policy();
-        let schedules = spec.schedules();
-        let mut inputs = Inputs::new(&policy, &observation, &self.history, at);
-        inputs.schedules = Some(&schedules);
-        inputs.cap_reading = cap;
-        inputs.has_old_replica_set = world.target.has_old_replica_set;
-        let started = self.readiness_loss.started();
-        inputs.startup = started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment));
-        let decision = inputs.decide(&mut details, |metric, reading| {
-            let forecaster = self.forecasters.get_mut(&metric.name)?;
-            forecaster.forecast(metric, reading, at).ok()
-        });
-        self.cap = details.cap;
-        decision
-    }
-
-    fn probes<'a>(&self, metric: &'a Metric, world: &'a World, now: SignedDuration) -> Probes<'a> {
-        Probes {
-            metric,
-            series: &world.series,
-            at: now,
-            responded_for: self.answering_since.map(|since| now - since),
-            recovered: self.recovered,
-        }
-    }
-
-    fn read(&mut self, metric: &Metric, world: &World, pods: &[Pod], now: SignedDuration) -> Checked {
-        let answers = world.answers(&metric.policy.name);
-        if let Answers::Fails(class) = answers {
-            // An error caused by the query still shows that the source responds (`crates/promql/src/health.rs`).
-            let has_responded = matches!(
-                class,
-                FailureClass::BadQuery
-                    | FailureClass::Execution
-                    | FailureClass::AnswerTooLarge
-                    | FailureClass::WrongResultType
-            );
-            self.answering_since = has_responded.then(|| self.answering_since.unwrap_or(now));
-            return Reading::Failed(Failure::of(class)).into();
-        }
-        let gap = self.last_answer.replace(now).map(|last| now - last);
-        if self.answering_since.is_none() && gap >= Some(DOWN_AFTER) {
-            self.recovered = Some(now);
-        }
-        self.answering_since.get_or_insert(now);
-        let workload = self.workload(metric, world, now);
-        let names = pods.iter().map(|pod| pod.name.clone()).collect();
-        let probes = self.probes(metric, world, now);
-        probes.measure(&names, answers == Answers::WithWarning, &self.context(metric, workload))
     }
 
     fn write_status(&mut self, world: &mut World) {
@@ -323,7 +261,7 @@ impl Operator {
             estimated_since: self.history.estimated_since.clone(),
             asleep_since: self.history.sleep.since,
             idle_since: self.history.sleep.idle_since,
-            cap: self.cap.map(|cap| Cap::from_stored(cap.replicas, cap.expires)),
+            cap: self.memory.cap.map(|cap| Cap::from_stored(cap.replicas, cap.expires)),
             last_replicas: self.history.last_replicas,
             target_uid: world.target.uid,
         });

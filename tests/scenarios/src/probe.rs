@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Reading, Replicas};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use autoscaler_promql::checks::{self, HISTORY, KnownPods, Store, Supplier};
+use autoscaler_promql::checks::{self, HISTORY, KnownPods, Origin, Store, Supplier};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
@@ -54,17 +54,18 @@ impl<'a> Probes<'a> {
 
     /// Runs the checks before a change of the replica count.
     pub fn before_change(&self, measured: Checked, context: &ProbeContext) -> Checked {
-        let Some(plan) = self
-            .metric
-            .planned
-            .plan()
-            .ok()
-            .filter(|_| measured.reading.is_unprobed())
-        else {
-            return measured;
-        };
-        let checked = checks::before_change(self, plan, measured.into_result(), context);
-        at_once(checked)
+        match self.metric.planned.plan() {
+            Ok(plan) if measured.reading.is_unprobed() => at_once(checks::before_change(self, plan, measured, context)),
+            _ => measured,
+        }
+    }
+
+    /// Returns where the query's series came from in the last hours, for the wake check.
+    pub(crate) fn origin(&self) -> Origin {
+        let all = self.metric.query.selector.all(self.series);
+        let had = all.filter(|series| series.has_sample(self.at, HISTORY));
+        let origins = had.map(|series| own_pod(&series.labels).map_or(Origin::Independent, |_| Origin::OwnPods));
+        origins.max().unwrap_or(Origin::NoSeries)
     }
 
     fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> QueryResult {
@@ -363,8 +364,9 @@ impl<'a> Store for Probes<'a> {
     }
 }
 
-fn at_once(checked: impl Future<Output = Checked>) -> Checked {
-    checked.now_or_never().expect("no probe of a scenario waits")
+/// Returns the result of a future that never waits.
+pub(crate) fn at_once<T>(future: impl Future<Output = T>) -> T {
+    future.now_or_never().expect("no probe of a scenario waits")
 }
 
 /// Groups series by the target's pod and scrape target, each with its lowest age.

@@ -7,6 +7,7 @@ use autoscaler_core::{
     Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Quantity, Replicas, ScalingRules, Seconds, Target,
     TargetKind, policy,
 };
+use autoscaler_evaluation::spec::{CompiledMetric, CompiledSpec, DEFAULT_SOURCE, QueryMetric};
 use autoscaler_promql::{PlannedQuery, PodLabels, PodNames, ProbeContext, Workload};
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
@@ -294,6 +295,15 @@ impl Metric {
             ..ProbeContext::new(self.max_sample_age)
         }
     }
+
+    fn compiled(&self) -> QueryMetric {
+        QueryMetric {
+            name: self.policy.name.clone(),
+            query: self.planned.clone(),
+            source: DEFAULT_SOURCE.to_owned(),
+            checks: self.context(Workload::default()),
+        }
+    }
 }
 
 impl Spec {
@@ -322,15 +332,25 @@ impl Spec {
         }
     }
 
-    /// Returns the schedules for the core. With a forecast, their minimums start early.
-    pub(crate) fn schedules(&self) -> Schedules {
+    /// Returns the spec as an evaluation takes it.
+    pub(crate) fn compiled(&self) -> CompiledSpec {
+        let metrics = self
+            .metrics
+            .iter()
+            .map(|it| CompiledMetric::Query(Box::new(it.compiled())));
+        // With a forecast, the schedules' minimums start early.
         let lead = self.forecasts.iter().map(|forecast| forecast.ready_after).max();
         let list = self.schedules.values().cloned().collect();
-        Schedules::new(TimeZone::UTC, list, lead.unwrap_or_default())
+        CompiledSpec {
+            schedules: Some(Schedules::new(TimeZone::UTC, list, lead.unwrap_or_default()).into()),
+            cap: self.cap.as_ref().map(|cap| cap.compiled().into()),
+            is_trusted_to_wake: self.metrics.iter().any(|it| !it.per_pod && !it.is_checked),
+            ..CompiledSpec::from_policy(self.policy(), metrics.collect())
+        }
     }
 
     /// Returns the policy for the core.
-    pub(crate) fn policy(&self) -> Policy {
+    fn policy(&self) -> Policy {
         let with_activation = |metric: &Metric| {
             let mut policy = metric.policy.clone();
             if self.bounds.sleeps_after().is_some() && !metric.per_pod {

@@ -1,6 +1,7 @@
 //! Runs those of the operator's data checks that work without pods and without history, and reports what they find.
 
-use autoscaler_core::{Cause, explain, queue};
+use autoscaler_core::{Cause, explain};
+use autoscaler_evaluation::spec::QueryMetric;
 use autoscaler_promql::archive::Archive;
 
 use super::finding::{Mistake, QUERY, Rule};
@@ -58,7 +59,7 @@ pub(super) async fn wake_mistakes<'a>(
     }
     let names = manifest.target_pods();
     for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
-        let may_wake = metric.query_use().is_some_and(|used| !used.is_per_pod) && queue::may_wake(metric.name());
+        let may_wake = metric.compiled.as_query().is_some_and(QueryMetric::may_wake);
         if may_wake && let Some((query, _)) = autoscaler.probe(metric) {
             let obstacle = archive.obstacle_to_waking(&query, &autoscaler.namespace, names.as_ref());
             let Some(cause) = obstacle.await else {

@@ -1,7 +1,5 @@
 //! The state that an autoscaler keeps between evaluations.
 
-use std::collections::BTreeMap;
-
 use autoscaler_api::{MetricStatus, v1beta1};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, ReadinessLoss, Stored};
@@ -9,7 +7,6 @@ use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Change, Continuity, History, Replicas};
 use jiff::{SignedDuration, Timestamp};
 
-use super::latency::LatencyState;
 use super::scale_attempt::ScaleAttempt;
 use crate::sources::ResolvedSources;
 use crate::workload::denial::Denial;
@@ -42,12 +39,8 @@ pub(crate) struct Memory {
     pub rollout_since: Option<(Timestamp, Replicas)>,
     /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
     pub shortage: Option<Shortage>,
-    /// The cap of `maxReplicasFrom` at the last evaluation.
-    pub cap: Option<Cap>,
-    /// The state of each metric that is a latency, by name (R40).
-    pub latencies: BTreeMap<String, LatencyState>,
-    /// The metrics that add up queues of the target's pods, as of the last probes.
-    pub own_queues: Vec<String>,
+    /// The cap of `maxReplicasFrom`, and the state of the data checks.
+    pub evaluation: autoscaler_evaluation::Memory,
     /// The last read of the target, if it was denied.
     pub denied_read: Denial<()>,
     /// The last write of a replica count, if it was denied.
@@ -90,10 +83,12 @@ impl Memory {
         history.estimated_since = estimated.collect();
         let not_ready_since = status.not_ready_since.as_ref().map(|since| since.0);
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
+        let mut evaluation = autoscaler_evaluation::Memory::default();
+        evaluation.cap = status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until));
         Self {
             readiness_loss: history.resume_readiness_loss(whole.readiness_loss.as_deref(), not_ready_since, when.now),
             history,
-            cap: status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until)),
+            evaluation,
             target_uid: status.target_uid.clone(),
             sources: ResolvedSources::remembered(status.sources.clone()),
             ready_source: ReadySource::Unknown,
@@ -101,8 +96,6 @@ impl Memory {
             unconfirmed: None,
             confirmed: None,
             reverter: None,
-            latencies: BTreeMap::new(),
-            own_queues: Vec::new(),
             rollout_since: None,
             denied_read: Denial::default(),
             denied_write: Denial::default(),
@@ -120,7 +113,7 @@ impl Memory {
         self.history.estimated_since = estimated_since;
         self.history.had_outage = had_outage;
         self.history.sleep.since = asleep_since;
-        self.latencies.clear();
+        self.evaluation.forget_history();
     }
 
     /// Returns whether the API server may still apply a scale write that got no response. It cannot once the target
@@ -147,7 +140,7 @@ impl Memory {
                 self.ready_source = ReadySource::Unknown;
                 self.readiness_loss = ReadinessLoss::default();
                 self.shortage = None;
-                self.latencies.clear();
+                self.evaluation.forget_history();
             }
             self.target_uid = Some(uid.to_owned());
         }

@@ -80,7 +80,8 @@ async fn r1_query_is_planned_again_after_a_transient_planning_failure() {
     let (clock, _) = clock_ahead(SignedDuration::ZERO);
     let mut autoscaler = autoscaler(&Value::Null, Continuity::Unbroken, &clock);
     let unfinished = PlannedQuery::with_plan("sum(load)", Err(PlanError::NotPlanned), None);
-    let spec::CompiledMetric::Query(metric) = &mut Arc::make_mut(&mut autoscaler.spec.as_mut().unwrap().metrics)[0]
+    let autoscaler_evaluation::spec::CompiledMetric::Query(metric) =
+        &mut Arc::make_mut(&mut autoscaler.spec.as_mut().unwrap().metrics)[0]
     else {
         panic!("the metric is not a query");
     };

@@ -1,21 +1,25 @@
-//! Adds the target's pods, and how busy each is, to the inputs of a decision (R34).
+//! Finds the target's pods, and how busy each is, for a decision (R34).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use autoscaler_api::Mode;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
-use autoscaler_core::{Cause, Quantity, Reading, Replicas, explain};
-use autoscaler_promql::QueryResult;
+use autoscaler_core::{Cause, Decision, History, Quantity, Reading, Replicas, explain};
+use autoscaler_evaluation::Evaluation;
+use autoscaler_evaluation::spec::BusyPodsSpec;
+use autoscaler_promql::Checked;
 
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::BusyPodsSpec;
 use crate::busy_pods::state::LastQuery;
 use crate::context::Context;
-use crate::evaluate::decide::Decided;
-use crate::evaluate::limiting_query::read;
-use crate::evaluate::observe::Seen;
+use crate::evaluate::queries::Queries;
 use crate::evaluate::query_deadline::QueryDeadline;
+use crate::evaluate::seen::Seen;
+use crate::workload::pods::OwnedPod;
 use crate::workload::scale_target::Shape;
+
+/// The pods as a decision takes them, and those that the operator may mark.
+type Pods = (RemovalInput, HashMap<String, OwnedPod>);
 
 /// The result of the `busyPods` query.
 #[derive(Default)]
@@ -26,24 +30,25 @@ struct PodValues {
     problem: Option<String>,
 }
 
-/// Returns the inputs of `decided`, with the pods added.
-pub(crate) async fn add_busy_pods(
+/// Returns the target's pods. Queries how busy they are if `decision` needs that.
+pub(crate) async fn find_busy_pods(
     context: &Context,
     autoscaler: &mut Autoscaler,
-    decided: Decided,
+    seen: &Seen,
     spec: &BusyPodsSpec,
-) -> Box<Seen> {
+    evaluation: &Evaluation<'_>,
+    decision: &Decision,
+) -> Pods {
     let mut result = PodValues::default();
-    if needs_query(autoscaler, &decided) {
-        result = read_values(context, &decided.seen, spec).await;
+    if needs_query(autoscaler, seen, decision) {
+        result = read_values(context, seen, spec, evaluation, &autoscaler.memory.history).await;
         autoscaler.busy_pods.get_or_insert_default().last_query = Some(LastQuery {
             generation: autoscaler.snapshot.generation,
             problem: result.problem,
         });
     }
     // Read the pods after the query, so that a mark that has changed meanwhile is noticed.
-    let mut seen = decided.seen;
-    let mut input = observe_pods(context, autoscaler, &mut seen).await;
+    let (mut input, owned) = observe_pods(context, autoscaler, seen).await;
     if let Some(values) = result.values {
         for pod in input.pods.iter_mut().flatten() {
             pod.activity = Activity::new(values.get(&pod.name).copied(), pod.stage);
@@ -56,39 +61,37 @@ pub(crate) async fn add_busy_pods(
         busy_pods.waiting_since = None;
     }
     busy_pods.add_marks_and_wait(&mut input, seen.now);
-    seen.details.busy_pods = Some(input);
-    seen
+    (input, owned)
 }
 
 /// The query is sent before a scale-down, and at rest until it has worked once. It is never sent before a scale-up.
-fn needs_query(autoscaler: &Autoscaler, Decided { decision, seen, .. }: &Decided) -> bool {
+fn needs_query(autoscaler: &Autoscaler, seen: &Seen, decision: &Decision) -> bool {
     let busy_pods = autoscaler.busy_pods.as_ref();
     let has_worked = busy_pods.is_some_and(|it| it.has_query_worked(autoscaler.snapshot.generation));
-    let has_ready_pods = seen.observation.ready.unwrap_or(decision.current) > Replicas::ZERO;
+    let has_ready_pods = seen.target.ready.unwrap_or(decision.current) > Replicas::ZERO;
     decision.desired < decision.current || decision.change().is_none() && has_ready_pods && !has_worked
 }
 
 /// Reads the pods from the watch, and updates the state of the marks and of the step in progress.
-async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut Seen) -> RemovalInput {
+async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &Seen) -> Pods {
     let pods = match (&seen.pods, &mut autoscaler.pods) {
         (Ok(_), Some(watch)) => context.pods.candidates(watch, &seen.target).await.ok(),
         _ => None,
     };
     // If the watch lacks a pod that the target reports as Ready, that pod could be busy.
-    let replicas = seen.observation.replicas;
-    let ready = seen.observation.ready.unwrap_or_default().min(replicas);
+    let replicas = seen.target.replicas.unwrap_or_default();
+    let ready = seen.target.ready.unwrap_or_default().min(replicas);
     let Some(pods) = pods.filter(|pods| pods.candidates.len() >= ready.get() as usize) else {
-        return RemovalInput::default();
+        return Pods::default();
     };
     let mut input = RemovalInput {
         pods: Some(pods.candidates),
         order: pods.order,
         ..RemovalInput::default()
     };
-    seen.owned_pods = pods.owned;
     let now = autoscaler.now(&context.clock);
     let busy_pods = autoscaler.busy_pods.get_or_insert_default();
-    busy_pods.observe_marks(&seen.owned_pods, seen.mode == Mode::Active, now);
+    busy_pods.observe_marks(&pods.owned, seen.mode == Mode::Active, now);
     // A custom resource may have several pods for each replica, so that a step never seems to end.
     if seen.target.shape == Shape::Custom && busy_pods.is_step_overdue(now) && input.has_surplus(replicas) {
         input.order = RemovalOrder::Unknown;
@@ -97,10 +100,16 @@ async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &mut
     } else {
         context.metrics.pods_removed_unexpectedly(busy_pods.end_step(&input));
     }
-    input
+    (input, pods.owned)
 }
 
-async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> PodValues {
+async fn read_values(
+    context: &Context,
+    seen: &Seen,
+    spec: &BusyPodsSpec,
+    evaluation: &Evaluation<'_>,
+    history: &History,
+) -> PodValues {
     let unusable = |problem: String| PodValues {
         values: None,
         problem: Some(format!("all pods count as busy, because {problem}")),
@@ -108,19 +117,23 @@ async fn read_values(context: &Context, seen: &Seen, spec: &BusyPodsSpec) -> Pod
     if let Err(error) = &seen.pods {
         return unusable(format!("they are not known: {error}"));
     }
-    // Use a short deadline, because the metrics have already taken a part of the interval.
-    let timeout = QueryDeadline::begin_short(context, seen.spec.interval);
-    let measured = read(seen, &spec.query, timeout, |_| true).await;
+    let queries = Queries {
+        metrics_api: &context.metrics_api,
+        seen,
+        // The metrics have already taken a part of the interval.
+        timeout: QueryDeadline::begin_short(context, seen.spec.interval),
+    };
+    let measured = evaluation.read_busy_pods(&spec.query, history, &queries).await;
     if let [cause @ Cause::ShortRange { .. }] = measured.checked.causes.as_slice() {
         return unusable(format!("the query of busyPods is unusable: {}", explain::cause(cause)));
     }
-    let QueryResult { reading, amounts } = measured.checked.into_result();
+    let Checked { reading, amounts, .. } = measured.checked;
     if measured.is_infinite {
         return unusable("the query of busyPods returns +Inf for a pod".to_owned());
     }
     let problem = match reading {
         Reading::Fresh { .. } => None,
-        Reading::Missing { .. } => (seen.observation.ready != Some(Replicas::ZERO)).then(|| {
+        Reading::Missing { .. } => (seen.target.ready != Some(Replicas::ZERO)).then(|| {
             let problem = "all Ready pods count as busy, because the query of busyPods has no series for any of them";
             match measured.other_pod {
                 Some(pod) => format!(

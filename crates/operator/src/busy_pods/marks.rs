@@ -18,8 +18,7 @@ use crate::api_server::resources::dynamic;
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::state::{LastPatch, MarkChange};
 use crate::context::Context;
-use crate::evaluate::decide::Decided;
-use crate::evaluate::observe::Seen;
+use crate::evaluate::decided::Decided;
 use crate::queueing;
 use crate::workload::pods::DELETION_COST;
 use crate::workload::scale_target::TargetError;
@@ -33,7 +32,7 @@ pub(crate) async fn update_marks(context: &Context, autoscaler: &mut Autoscaler,
         Acted::Decided { decided, effect } if decided.seen.spec.busy_pods.is_some() => {
             after_decision(context, autoscaler, decided, effect).await;
         }
-        Acted::Blocked(blocked) if blocked.is_transient => {}
+        Acted::Blocked(blocked) if blocked.is_transient() => {}
         Acted::Decided { .. } | Acted::Blocked(_) => remove_marks(context, autoscaler).await,
     }
 }
@@ -55,7 +54,7 @@ pub(crate) async fn remove_marks(context: &Context, autoscaler: &mut Autoscaler)
 
 async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided: &Decided, effect: &Effect) {
     let Decided { decision, seen, .. } = decided;
-    let (Some(busy_pods), Some(input)) = (&mut autoscaler.busy_pods, &seen.details.busy_pods) else {
+    let (Some(busy_pods), Some(input)) = (&mut autoscaler.busy_pods, &decided.details.busy_pods) else {
         return;
     };
     busy_pods.update_wait(decision, &seen.spec.policy);
@@ -79,21 +78,21 @@ async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided:
         Some(_) | None => &[],
     };
     busy_pods.note_marking(!wanted.is_empty(), seen.now);
-    let changes = busy_pods.changes(wanted, &seen.owned_pods, seen.now);
+    let changes = busy_pods.changes(wanted, &decided.owned_pods, seen.now);
     if !changes.is_empty() {
         apply(context, autoscaler, changes).await;
     } else if may_mark && input.order == RemovalOrder::DeletionCost && busy_pods.needs_permission_check(seen.now) {
-        check_permission(context, autoscaler, seen).await;
+        check_permission(context, autoscaler, decided).await;
     }
 }
 
 /// Sends a patch as a dry run, so that the status reports a missing permission before a scale-down needs it.
-async fn check_permission(context: &Context, autoscaler: &mut Autoscaler, seen: &Seen) {
-    if let Some((name, pod)) = seen.owned_pods.iter().next()
+async fn check_permission(context: &Context, autoscaler: &mut Autoscaler, decided: &Decided) {
+    if let Some((name, pod)) = decided.owned_pods.iter().next()
         && let Some(placed) = queueing::wait(context, autoscaler, Priority::Status).await
     {
         let change = MarkChange::Set(name.clone(), pod.clone());
-        let error = patch(&placed, &seen.namespace, &change, true).await.err();
+        let error = patch(&placed, &decided.seen.namespace, &change, true).await.err();
         note_patch(context, autoscaler, error.as_ref());
     }
 }

@@ -11,7 +11,7 @@ use crate::act::Acted;
 use crate::api_server::events::EventNote;
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::state::BusyPodsState;
-use crate::evaluate::decide::Decided;
+use crate::evaluate::decided::Decided;
 
 /// Sets the field that the next leader needs, and the condition.
 pub(crate) fn set_busy_pods(
@@ -23,7 +23,7 @@ pub(crate) fn set_busy_pods(
     let busy_pods = autoscaler.busy_pods.as_deref();
     let waiting_since = busy_pods.and_then(|it| it.waiting_since);
     status.scale_down_waiting_since = waiting_since.map(|at| Time(explain::whole_seconds(at)));
-    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
+    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient()) {
         return;
     }
     let verdict = busy_pods.and_then(able_to_select);

@@ -15,7 +15,7 @@ use crate::api_server::snapshot::{Key, Snapshot};
 use crate::api_server::watcher::ResilientWatcher;
 use crate::api_server::{cache, resources};
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::limited_mode;
+use crate::autoscaler::mode::limited_mode;
 use crate::context::Context;
 use crate::controller::liveness::Progress;
 use crate::controller::worker;

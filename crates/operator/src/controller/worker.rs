@@ -9,6 +9,7 @@ use std::time::Duration;
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Backoff, Change};
+use autoscaler_evaluation::spec::{CompiledMetric, CompiledSpec};
 use autoscaler_promql::QueryPlan;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -18,12 +19,11 @@ use tokio_util::sync::CancellationToken;
 use crate::act::Acted;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::{CompiledMetric, CompiledSpec};
 use crate::busy_pods::marks::remove_marks;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::controller::liveness::Deadline;
-use crate::evaluate::observe::Blocked;
+use crate::evaluate::blocked::Blocked;
 use crate::own_metrics::EvaluationOutcome;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::delivery::flush;
@@ -181,7 +181,7 @@ impl<'a> Worker<'a> {
         let message =
             "the operator panicked while evaluating this autoscaler; see the operator's log for details".to_owned();
         let now = self.autoscaler.now(&self.context.clock);
-        let blocked = Acted::blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
+        let blocked = Acted::Blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
         // Catch panics again, because the reporting code may be what panicked.
         let report = AssertUnwindSafe(report(self.context, self.autoscaler, blocked)).catch_unwind();
         drop(report.await);
@@ -270,12 +270,8 @@ impl<'a> Worker<'a> {
             interval: spec.interval,
         };
         // Before a new workload's first samples arrive, a lookup would miss that they are late.
-        let awaits_samples = metric.query.plan().is_ok_and(QueryPlan::has_rate)
-            && !self
-                .autoscaler
-                .data_checks
-                .had_value
-                .contains(&metric.query.shared_text());
+        let awaits_samples =
+            metric.query.plan().is_ok_and(QueryPlan::has_rate) && !memory.evaluation.has_had_value(&metric.query);
         // An autoscaler that looks nothing up still follows the others with its query, to share their request.
         let may_look_up = metric.checks.is_checked
             && metric.checks.per_pod.is_none()

@@ -4,48 +4,47 @@
 mod readiness;
 mod sole_writer;
 
-use std::collections::HashMap;
-
-use autoscaler_api::Mode;
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
-use autoscaler_api::{ScaleTargetRef, SpecError};
-use autoscaler_core::history::{ReadinessLoss, Sleep};
+use autoscaler_api::{Mode, ScaleTargetRef, SpecError};
+use autoscaler_core::history::Sleep;
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Details, History, Observation, Reading, Replicas, Rollout, Standing, Startup, explain};
+use autoscaler_core::{Replicas, Rollout, explain};
+use autoscaler_evaluation::spec::CompiledSpec;
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
+use super::blocked::Blocked;
+use super::seen::Seen;
 use crate::api_server::snapshot::{CachedSpec, Snapshot};
 use crate::args::MaxMode;
+use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
+use crate::autoscaler::mode::limited_mode;
 use crate::autoscaler::outdated_crd::OutdatedCrd;
-use crate::autoscaler::spec::{CompiledSpec, QueryMetric, limited_mode};
 use crate::context::Context;
-use crate::forecasts::Unavailable;
-use crate::sources::ResolvedSources;
 use crate::workload::conflicts::{Conflict, Contender};
-use crate::workload::pods::{OwnedPod, PodsError, TargetPod, TargetPods};
-use crate::workload::scale_target::{KindError, Shape, TargetError, TargetView, last_progress, with_default_deadline};
+use crate::workload::pods::{PodsError, TargetPod, TargetPods};
+use crate::workload::scale_target::{TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage::{self, Subject};
 
 pub(super) use sole_writer::contended_with_members;
 use sole_writer::{sole_writer, tool_ownership};
 
-/// The inputs of [`observe`].
-pub(crate) struct Input<'a> {
-    pub context: &'a Context,
-    pub snapshot: &'a Snapshot,
-    pub spec: &'a Result<CompiledSpec, SpecError>,
-    pub outdated_crd: Option<&'a OutdatedCrd>,
-    pub has_members: bool,
+/// The parts of the autoscaler that an observation only reads.
+struct Input<'a> {
+    context: &'a Context,
+    snapshot: &'a Snapshot,
+    spec: &'a Result<CompiledSpec, SpecError>,
+    outdated_crd: Option<&'a OutdatedCrd>,
+    has_members: bool,
     /// Whether a member is leaving or joining.
-    pub has_operation: bool,
+    has_operation: bool,
     /// The replicas that remain once the member that is being drained has left.
-    pub replicas_after_leave: Option<Replicas>,
+    replicas_after_leave: Option<Replicas>,
     /// Whether the evaluation restarted because a write found the target changed. The watch cache may still be stale.
-    pub is_retry: bool,
-    pub now: Timestamp,
+    is_retry: bool,
+    now: Timestamp,
 }
 
 impl Input<'_> {
@@ -54,163 +53,43 @@ impl Input<'_> {
         self.snapshot.spec().expect("a compiled spec has been parsed")
     }
 
+    fn blocked(&self, reason: &'static str, message: String) -> Blocked {
+        Blocked::new(reason, message, self.now)
+    }
+
     fn contender(&self) -> Contender {
         Contender::new(self.snapshot, &self.parsed().scale_target_ref)
     }
 }
 
-/// The inputs of a decision. The read step adds the readings.
-///
-/// It is passed in a box, because an async function keeps a copy of every variable that it was moved to.
-#[derive(Debug)]
-pub(crate) struct Seen {
-    /// The state of the target, as `autoscaler-core` needs it for a decision.
-    pub observation: Observation,
-    /// Further inputs of the decision, such as the findings of the data checks.
-    pub details: Details,
-    /// The metrics that could have a forecast but have none, with the reason.
-    pub missing_forecasts: Vec<(String, Unavailable)>,
-    /// The reading of the `maxReplicasFrom` query, if the spec has one.
-    pub cap_reading: Option<Reading>,
-    /// With `spec.busyPods`, the pods that the operator may mark.
-    pub owned_pods: HashMap<String, OwnedPod>,
-    /// The pods whose metrics count, if a metric needs them. Never write to these pods, because they might not belong
-    /// to the target (R10).
-    pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
-    /// The history before this evaluation. Set only if the data checks of a query need it at every evaluation.
-    pub history: Option<Box<History>>,
-    /// The replicas that turned unready.
-    pub readiness_loss: ReadinessLoss,
-    /// The metrics that add up queues of the target's pods, as of the last probes.
-    pub own_queues: Vec<String>,
-    /// The metric sources that the queries are sent to.
-    pub sources: ResolvedSources,
-    /// The observed target.
-    pub target: TargetView,
-    /// The `scaleTargetRef` of the spec.
-    pub reference: ScaleTargetRef,
-    /// The namespace of the autoscaler and its target.
-    pub namespace: String,
-    /// The compiled spec.
-    pub spec: CompiledSpec,
-    /// The mode, limited by `--max-mode`.
-    pub mode: Mode,
-    /// The message about a conflicting autoscaler, if there is one. The metrics are then read only to report those that
-    /// are unusable, before the user deletes the other autoscaler.
-    pub conflict: Option<String>,
-    /// The message about a tool that is the sole owner of `spec.replicas`, until a write ends that ownership (R22).
-    pub tool_ownership: Option<String>,
-    /// The time of the observation.
-    pub now: Timestamp,
-}
-
-impl Seen {
-    /// Returns the kind of workload whose rules the target's pods follow. Those of an Argo Rollout belong to
-    /// ReplicaSets that are named like a Deployment's.
-    pub(crate) fn shape_of_pods(&self) -> Shape {
-        let ScaleTargetRef { api_version, kind, .. } = &self.reference;
-        if api_version.starts_with("argoproj.io/") && kind == "Rollout" {
-            return Shape::Deployment;
-        }
-        self.target.shape
-    }
-
-    /// Returns how far the target's replicas have started, if that is known.
-    pub(crate) fn startup(&self) -> Option<Startup> {
-        let started = self.readiness_loss.started()?;
-        let removes_unready_first = matches!(self.shape_of_pods(), Shape::Deployment | Shape::ReplicaSet);
-        Some(Startup::new(
-            started,
-            self.target.progress_deadline,
-            removes_unready_first,
-        ))
-    }
-}
-
-/// The reason why an evaluation cannot make a decision.
-#[derive(Debug, Clone)]
-pub(crate) struct Blocked {
-    /// The condition reason, from the table in `autoscaler-api`.
-    pub reason: &'static str,
-    /// The message of the `Ready` condition: the cause and the remedy.
-    pub message: String,
-    /// The target, if it was found.
-    pub target: Option<TargetView>,
-    /// Whether the cause may be gone at the next evaluation without user action.
-    pub is_transient: bool,
-    /// The time of the evaluation.
-    pub now: Timestamp,
-}
-
-impl Blocked {
-    /// Creates a `Blocked` without a target, for a cause that lasts until the user acts.
-    pub(crate) fn new(reason: &'static str, message: String, now: Timestamp) -> Self {
-        Self {
-            reason,
-            message,
-            target: None,
-            is_transient: false,
-            now,
-        }
-    }
-}
-
-/// Collects all inputs of a decision except the metrics.
+/// Reads the target and any conflicting autoscalers from the watches.
 pub(crate) async fn observe(
-    input: Input<'_>,
-    memory: &mut Memory,
-    watch: &mut Option<TargetPods>,
-) -> Result<Box<Seen>, Box<Blocked>> {
-    seen(&input, memory, watch).await.map_err(|obstacle| {
-        let is_transient = obstacle.is_transient();
-        if !is_transient {
-            // Stop watching the pods, because a blocked autoscaler does not need them.
-            *watch = None;
-        }
-        Box::new(Blocked {
-            target: obstacle.target.map(|target| *target),
-            is_transient,
-            ..Blocked::new(obstacle.reason, obstacle.message, input.now)
-        })
-    })
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    is_retry: bool,
+) -> Result<Box<Seen>, Blocked> {
+    let now = autoscaler.now(&context.clock);
+    autoscaler.choose_sources(&context.sources);
+    let input = Input {
+        context,
+        snapshot: &autoscaler.snapshot,
+        spec: &autoscaler.spec,
+        outdated_crd: autoscaler.status.outdated_crd.as_deref(),
+        has_members: autoscaler.has_members(),
+        has_operation: autoscaler.membership.is_busy(),
+        replicas_after_leave: autoscaler.membership.replicas_after_leave(),
+        is_retry,
+        now,
+    };
+    let observed = seen(&input, &mut autoscaler.memory, &mut autoscaler.pods).await;
+    if observed.as_ref().is_err_and(|blocked| !blocked.is_transient()) {
+        // Stop watching the pods, because a blocked autoscaler does not need them.
+        autoscaler.pods = None;
+    }
+    observed
 }
 
-/// An error that prevents a decision. [`observe`] converts it to [`Blocked`].
-#[derive(Debug)]
-struct Obstacle {
-    reason: &'static str,
-    message: String,
-    target: Option<Box<TargetView>>,
-}
-
-impl Obstacle {
-    fn new(reason: &'static str, message: String) -> Self {
-        Self {
-            reason,
-            message,
-            target: None,
-        }
-    }
-
-    /// Returns whether the cause may be gone at the next evaluation without user action.
-    fn is_transient(&self) -> bool {
-        [
-            reason::WAITING_FOR_CACHE,
-            reason::FAILED_GET_SCALE,
-            reason::RIVALS_UNKNOWN,
-        ]
-        .contains(&self.reason)
-    }
-
-    fn with_target(self, target: &TargetView) -> Self {
-        Self {
-            target: Some(Box::new(target.clone())),
-            ..self
-        }
-    }
-}
-
-async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Obstacle> {
+async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Blocked> {
     let active = active_spec(input);
     if active.is_err() {
         memory.target_kind = None;
@@ -220,17 +99,18 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     memory.target_kind = Some(context.targets.subscribe(&reference));
     let namespace = input.snapshot.namespace.clone();
     let now = input.now;
-    memory.denied_read.check(&(), &context.targets.retries)?;
+    let unreadable = |error| Blocked::from_error(&error, now);
+    memory
+        .denied_read
+        .check(&(), &context.targets.retries)
+        .map_err(unreadable)?;
     let target = target(input, memory, &reference).await;
     memory.denied_read.record((), &target, &context.targets.retries);
     if matches!(target, Err(TargetError::NotFound { .. })) && input.snapshot.terminating && input.snapshot.has_finalizer
     {
-        return Err(Obstacle::new(
-            reason::TARGET_NOT_FOUND,
-            input.snapshot.finalizer_advice(),
-        ));
+        return Err(input.blocked(reason::TARGET_NOT_FOUND, input.snapshot.finalizer_advice()));
     }
-    let mut target = target?;
+    let mut target = target.map_err(unreadable)?;
     spec.flaws.extend(input.snapshot.requests.invalid_pause_message());
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
@@ -244,7 +124,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
             Err(found) if found.reason == reason::TARGET_CONFLICT && !input.has_operation => {
                 conflict = Some(found.message);
             }
-            Err(obstacle) => return Err(obstacle.with_target(&target)),
+            Err(blocked) => return Err(blocked.with_target(&target)),
         }
     }
     let rollout = rollout(memory, &target, now);
@@ -280,30 +160,11 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         }
         spec.notes.extend(note);
     }
-    let observation = Observation {
-        replicas: target.replicas.unwrap_or(Replicas::ZERO),
-        ready: target.ready,
-        pods: own.map(|pods| pods.iter().map(|own| own.pod.clone()).collect()),
-        rollout,
-        readings: Vec::new(),
-        clock_skew: clock_skew(context, &spec),
-        standing: match mode {
-            Mode::Active => Standing::Acts,
-            Mode::DryRun | Mode::Paused => Standing::Reports,
-        },
-    };
-    let needs_history =
-        spec.limiting_queries().next().is_some() || spec.queries().any(QueryMetric::needs_target_in_steady_state);
     Ok(Box::new(Seen {
-        observation,
-        details: Details::default(),
-        missing_forecasts: Vec::new(),
-        cap_reading: None,
-        owned_pods: HashMap::new(),
         pods,
-        history: needs_history.then(|| Box::new(memory.history.clone())),
+        rollout,
+        clock_skew: clock_skew(context, &spec),
         readiness_loss: memory.readiness_loss.clone(),
-        own_queues: memory.own_queues.clone(),
         sources: memory.sources.clone(),
         tool_ownership: tool_ownership(input, &target),
         target,
@@ -339,15 +200,15 @@ async fn watch_pods(
 
 /// Returns the spec, the mode and the target reference. Fails if the spec is invalid, the CRD is outdated, or the
 /// autoscaler is paused.
-fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, Mode, ScaleTargetRef), Obstacle> {
+fn active_spec(input: &Input<'_>) -> Result<(CompiledSpec, Mode, ScaleTargetRef), Blocked> {
     let spec = input.spec.clone();
-    let spec = spec.map_err(|error| Obstacle::new(reason::INVALID_SPEC, error.to_string()))?;
+    let spec = spec.map_err(|error| input.blocked(reason::INVALID_SPEC, error.to_string()))?;
     if let Some(outdated) = input.outdated_crd {
-        return Err(Obstacle::new(reason::OUTDATED_DEFINITION, outdated.to_string()));
+        return Err(input.blocked(reason::OUTDATED_DEFINITION, outdated.to_string()));
     }
     if let Some(cause) = pause_cause(input) {
         let message = format!("{cause}: no metrics are read, and no decisions are made");
-        return Err(Obstacle::new(reason::PAUSED, message));
+        return Err(input.blocked(reason::PAUSED, message));
     }
     let parsed = input.parsed();
     let mode = limited_mode(parsed.mode, input.context.settings.max_mode);
@@ -428,30 +289,6 @@ async fn target(input: &Input<'_>, memory: &Memory, reference: &ScaleTargetRef) 
         return Ok(watched);
     }
     live().await
-}
-
-impl From<TargetError> for Obstacle {
-    fn from(error: TargetError) -> Self {
-        let reason = match &error {
-            TargetError::NotFound { .. } => reason::TARGET_NOT_FOUND,
-            TargetError::Kind(
-                KindError::Unknown { .. }
-                | KindError::WrongCase { .. }
-                | KindError::NoScale { .. }
-                | KindError::NotNamespaced { .. },
-            ) => reason::TARGET_HAS_NO_SCALE,
-            TargetError::Forbidden(_) => reason::FORBIDDEN,
-            TargetError::NotSynced { .. } => reason::WAITING_FOR_CACHE,
-            TargetError::Kind(KindError::Undiscovered { .. })
-            | TargetError::SleepNotStored
-            | TargetError::Rejected(_)
-            | TargetError::Call(_)
-            | TargetError::OutcomeUnknown(_)
-            | TargetError::Undone { .. }
-            | TargetError::Unsettled { .. } => reason::FAILED_GET_SCALE,
-        };
-        Self::new(reason, error.to_string())
-    }
 }
 
 fn clock_skew(context: &Context, spec: &CompiledSpec) -> Option<SignedDuration> {

@@ -22,7 +22,7 @@ pub(crate) struct QueryDeadline {
 
 impl QueryDeadline {
     /// Starts a deadline that all queries of one step share.
-    pub(super) fn begin(context: &Context, interval: Duration) -> Self {
+    pub(crate) fn begin(context: &Context, interval: Duration) -> Self {
         Self::from_share(context.settings.query_timeout, interval, 0.8)
     }
 
@@ -41,7 +41,7 @@ impl QueryDeadline {
     }
 
     /// Adds the length of the timeout to the message of a reading that timed out. Returns other readings unchanged.
-    pub(super) fn explain(self, reading: Reading) -> Reading {
+    pub(crate) fn explain(self, reading: Reading) -> Reading {
         match reading {
             Reading::Failed(failure) if is_deadline(&failure) => {
                 Reading::Failed(failure.because(format!("no response within {}", span(self.length))))
@@ -50,22 +50,24 @@ impl QueryDeadline {
         }
     }
 
-    /// Adds the limit and its remedy to the cause of a probe that timed out. Probes follow one another, so they can
+    /// Adds the limit and its remedy to the cause of each probe that timed out. Probes follow one another, so they can
     /// reach the limit although the query does not.
-    pub(super) fn explain_probe(self, cause: &mut Cause) {
-        if let Cause::ProbeFailed(failure) | Cause::CorrectionFailed(failure) = cause
-            && is_deadline(failure)
-        {
-            let limit = if self.length == self.query_timeout {
-                "the operator's --query-timeout"
-            } else {
-                "80 % of the interval"
-            };
-            // Both limit the time, so raising only one of them gains little.
-            *failure = failure.clone().because(format!(
-                "it timed out after {}, which is {limit}; raise both --query-timeout and intervalSeconds",
-                span(self.length)
-            ));
+    pub(crate) fn explain_probes(self, causes: &mut [Cause]) {
+        for cause in causes {
+            if let Cause::ProbeFailed(failure) | Cause::CorrectionFailed(failure) = cause
+                && is_deadline(failure)
+            {
+                let limit = if self.length == self.query_timeout {
+                    "the operator's --query-timeout"
+                } else {
+                    "80 % of the interval"
+                };
+                // Both limit the time, so raising only one of them gains little.
+                *failure = failure.clone().because(format!(
+                    "it timed out after {}, which is {limit}; raise both --query-timeout and intervalSeconds",
+                    span(self.length)
+                ));
+            }
         }
     }
 }

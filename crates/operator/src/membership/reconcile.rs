@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
-use crate::evaluate::decide::Decided;
+use crate::evaluate::decided::Decided;
 use crate::membership::state::intent::Intent;
 use crate::membership::steps;
 use crate::report::report_membership_check;

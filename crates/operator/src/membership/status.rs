@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use crate::autoscaler::Autoscaler;
-use crate::evaluate::decide::Decided;
+use crate::evaluate::decided::Decided;
 use crate::membership::state::MembershipState;
 use crate::report::status::{LIMITED_BY_METRIC, set_conditions};
 
@@ -149,7 +149,7 @@ fn leave_explains_missing_data(membership: &MembershipState, decided: &Decided) 
     };
     let is_committed = !membership.operation().is_some_and(Operation::can_abort);
     // If the one unready pod is another member, `MembershipHealthy` reports that.
-    (is_committed || decided.seen.observation.ready == Some(remaining))
+    (is_committed || decided.seen.target.ready == Some(remaining))
         && !decided
             .decision
             .metrics()

@@ -2,8 +2,9 @@
 //! shown, because it might reveal responses from the adapter's backend.
 
 use autoscaler_core::{Failure, FailureClass};
+use autoscaler_evaluation::spec::ApiMetric;
 
-use super::metric::{Api, ApiMetric};
+use super::metric::Api;
 use crate::api_server::guard::CallError;
 
 /// Converts a failed call to `api` into a failure with advice.
@@ -63,7 +64,7 @@ pub(super) fn no_such(metric: &ApiMetric) -> Failure {
     };
     let why = format!(
         "the adapter for {} has no metric {what}: check that the metric's name and selector match the adapter's rules",
-        metric.api()
+        Api::of(metric)
     );
     Failure::of(FailureClass::BadQuery).because(why).with_status(404)
 }

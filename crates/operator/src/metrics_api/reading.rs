@@ -2,77 +2,76 @@
 
 use autoscaler_core::per_pod::{PodSample, PodSamples};
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
+use autoscaler_evaluation::spec::ApiMetric;
 use jiff::{SignedDuration, Timestamp};
 
-use super::metric::ApiMetric;
 use super::metric_list::{Item, MetricList};
+use super::resource::usage;
 use crate::workload::pods::TargetPod;
 
-impl ApiMetric {
-    /// Returns the metric's reading from a response. For a per-pod metric, also returns the sample of each of `pods`.
-    pub(super) fn read(
-        &self,
-        list: &MetricList,
-        pods: &[TargetPod],
-        limit: SignedDuration,
-        now: Timestamp,
-    ) -> (Reading, Option<PodSamples>) {
-        let read = match self {
-            Self::Resource(_) | Self::Pods(_) => self
-                .read_per_pod(list, pods, limit, now)
-                .map(|(reading, samples)| (reading, Some(samples))),
-            Self::Object(..) if list.items.len() > 1 => Ok((
-                Reading::TooMany {
-                    series: list.items.len(),
-                    pod: None,
-                },
-                None,
-            )),
-            Self::Object(..) | Self::External(_) => total(&list.items, limit, now).map(|reading| (reading, None)),
-        };
-        read.unwrap_or_else(|failure| (Reading::Failed(failure), None))
-    }
-
-    /// Returns the age of each sample in `list` that belongs to this metric.
-    pub(super) fn ages(&self, list: &MetricList, pods: &[TargetPod], now: Timestamp) -> Vec<SignedDuration> {
-        let age = |item: &Item| item.age(now);
-        if self.is_per_pod() {
-            pods.iter()
-                .filter_map(|own| list.item(&own.pod.name))
-                .map(age)
-                .collect()
-        } else {
-            list.items.iter().map(age).collect()
+/// Returns the metric's reading from a response. For a per-pod metric, also returns the sample of each of `pods`.
+pub(super) fn read(
+    metric: &ApiMetric,
+    list: &MetricList,
+    pods: &[TargetPod],
+    limit: SignedDuration,
+    now: Timestamp,
+) -> (Reading, Option<PodSamples>) {
+    let read = match metric {
+        ApiMetric::Resource(_) | ApiMetric::Pods(_) => {
+            read_per_pod(metric, list, pods, limit, now).map(|(reading, samples)| (reading, Some(samples)))
         }
-    }
+        ApiMetric::Object(..) if list.items.len() > 1 => Ok((
+            Reading::TooMany {
+                series: list.items.len(),
+                pod: None,
+            },
+            None,
+        )),
+        ApiMetric::Object(..) | ApiMetric::External(_) => total(&list.items, limit, now).map(|reading| (reading, None)),
+    };
+    read.unwrap_or_else(|failure| (Reading::Failed(failure), None))
+}
 
-    fn read_per_pod(
-        &self,
-        list: &MetricList,
-        pods: &[TargetPod],
-        limit: SignedDuration,
-        now: Timestamp,
-    ) -> Result<(Reading, PodSamples), Failure> {
-        let staying = pods.iter().filter(|own| !own.pod.terminating);
-        let measured = staying.filter_map(|own| Some((own, list.item(&own.pod.name)?)));
-        let mut samples = PodSamples::new();
-        for (own, item) in measured.clone().filter(|(_, item)| item.age(now) <= limit) {
-            let value = match self {
-                Self::Resource(resource) => resource.usage(own, item)?,
-                Self::Pods(_) | Self::Object(..) | Self::External(_) => item.value(),
-            };
-            let since = item.since(now);
-            samples.extend(value.map(|value| (own.pod.name.clone(), PodSample { value, since })));
-        }
-        let reading = match measured.map(|(_, item)| item.age(now)).min() {
-            Some(age) if age > limit => Reading::Stale { age, limit },
-            // Every running pod should have a sample. If no pod has one, data is missing, and the workload must not be
-            // treated as idle.
-            _ if samples.is_empty() => Reading::Missing { source_proven: false },
-            _ => fresh(samples.values().map(|sample| sample.value)),
-        };
-        Ok((reading, samples))
+/// Returns the age of each sample in `list` that belongs to this metric.
+pub(super) fn ages(metric: &ApiMetric, list: &MetricList, pods: &[TargetPod], now: Timestamp) -> Vec<SignedDuration> {
+    let age = |item: &Item| item.age(now);
+    if metric.is_per_pod() {
+        pods.iter()
+            .filter_map(|own| list.item(&own.pod.name))
+            .map(age)
+            .collect()
+    } else {
+        list.items.iter().map(age).collect()
     }
+}
+
+fn read_per_pod(
+    metric: &ApiMetric,
+    list: &MetricList,
+    pods: &[TargetPod],
+    limit: SignedDuration,
+    now: Timestamp,
+) -> Result<(Reading, PodSamples), Failure> {
+    let staying = pods.iter().filter(|own| !own.pod.terminating);
+    let measured = staying.filter_map(|own| Some((own, list.item(&own.pod.name)?)));
+    let mut samples = PodSamples::new();
+    for (own, item) in measured.clone().filter(|(_, item)| item.age(now) <= limit) {
+        let value = match metric {
+            ApiMetric::Resource(resource) => usage(resource, own, item)?,
+            ApiMetric::Pods(_) | ApiMetric::Object(..) | ApiMetric::External(_) => item.value(),
+        };
+        let since = item.since(now);
+        samples.extend(value.map(|value| (own.pod.name.clone(), PodSample { value, since })));
+    }
+    let reading = match measured.map(|(_, item)| item.age(now)).min() {
+        Some(age) if age > limit => Reading::Stale { age, limit },
+        // Every running pod should have a sample. If no pod has one, data is missing, and the workload must not be
+        // treated as idle.
+        _ if samples.is_empty() => Reading::Missing { source_proven: false },
+        _ => fresh(samples.values().map(|sample| sample.value)),
+    };
+    Ok((reading, samples))
 }
 
 /// Sums the values, as the HPA does. The sum is stale if any of its samples is stale.

@@ -4,10 +4,10 @@ mod requests;
 
 use autoscaler_api::v1beta1::Metric;
 use autoscaler_core::Evidence;
+use autoscaler_evaluation::spec::Resource;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::resource::Resource;
 use super::*;
 use crate::workload::pods::TargetPod;
 
@@ -36,7 +36,7 @@ fn read(source: Value, items: &Value) -> Reading {
     let metric = ApiMetric::from(metric.hpa_sources().next().unwrap());
     let list = MetricList::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap();
     let pods = ["a", "b"].map(|name| pod(name, ["1", "1"], ""));
-    let (reading, _) = metric.read(&list, &pods, metric.max_sample_age(), NOW.parse().unwrap());
+    let (reading, _) = reading::read(&metric, &list, &pods, metric.max_sample_age(), NOW.parse().unwrap());
     reading
 }
 
@@ -101,7 +101,7 @@ fn cpu_request(container: Option<&str>, pod_level: &str, containers: [&str; 2]) 
     };
     let mut terminating = pod("b", ["", ""], "");
     terminating.pod.terminating = true;
-    let pods = resource.requests(&[terminating, pod("a", containers, pod_level)])?;
+    let pods = resource::requests(&resource, &[terminating, pod("a", containers, pod_level)])?;
     Ok(pods[0].request.unwrap().to_string())
 }
 

@@ -17,7 +17,7 @@ use crate::autoscaler::Autoscaler;
 use crate::autoscaler::queue_entry::QueueEntry;
 use crate::autoscaler::status::{ConditionStates, StoredStatus};
 use crate::context::Context;
-use crate::evaluate::observe::Blocked;
+use crate::evaluate::blocked::Blocked;
 use crate::own_metrics::EventOutcome;
 use crate::queueing;
 use crate::status_store;
@@ -163,7 +163,7 @@ async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now
         .as_ref()
         .map(ToString::to_string)
         .unwrap_or_default();
-    let acted = Acted::blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
+    let acted = Acted::Blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
     let accepted = autoscaler.status.accepted();
     let explained = MetricAutoscalerStatus {
         conditions: status::after(autoscaler, &autoscaler.status.newest(), &acted, now).conditions,

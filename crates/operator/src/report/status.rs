@@ -14,6 +14,7 @@ use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{Cause, Reading, Replicas, TargetKind, explain};
+use autoscaler_evaluation::spec::{CompiledSpec, QueryMetric};
 use autoscaler_promql::Pick;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -21,10 +22,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::{CompiledSpec, QueryMetric};
 use crate::busy_pods::status::set_busy_pods;
-use crate::evaluate::decide::Decided;
-use crate::evaluate::observe::{Blocked, Seen};
+use crate::evaluate::blocked::Blocked;
+use crate::evaluate::decided::Decided;
+use crate::evaluate::seen::Seen;
 use crate::membership::status::{correct_for_members, describe_members, set_membership};
 use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
@@ -165,7 +166,7 @@ fn summary(decided: &Decided) -> Summary {
     let zero = applied_zero(decided);
     let fight = decided.fight.as_ref().map(|(_, message)| message);
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
-    let mut queues = decided.seen.own_queues.iter();
+    let mut queues = decided.own_queues.iter();
     let copies = queues.find_map(|metric| explain::copies_of_a_queue(&decided.decision, metric));
     let notes = copies.iter().chain(other_writer).chain(notes);
     Summary::new(flaws.clone(), text, notes.cloned().collect())
@@ -184,7 +185,8 @@ fn applied_zero(Decided { decision, seen, .. }: &Decided) -> Option<String> {
     ))
 }
 
-fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> MetricStatus {
+fn metric(decided: &Decided, step: &MetricStep) -> MetricStatus {
+    let Decided { decision, seen, .. } = decided;
     let (messages, since) = match step.part {
         Part::Counts => {
             let mut findings = decision.findings(&step.metric);
@@ -203,11 +205,11 @@ fn metric(Decided { decision, seen, .. }: &Decided, step: &MetricStep) -> Metric
         unprobeable(seen, step),
         lock_is_off(seen, step),
         not_picked(seen, step),
-        planning::no_forecast(seen, &step.metric),
+        planning::no_forecast(decided, &step.metric),
     ];
     let messages: Vec<String> = messages.into_iter().chain(notes.into_iter().flatten()).collect();
     let reason = (!messages.is_empty()).then(|| clip(messages.join("; "), MAX_METRIC_REASON));
-    let forecast = seen.details.forecasts.get(&step.metric);
+    let forecast = decided.details.forecasts.get(&step.metric);
     MetricStatus {
         name: step.metric.clone(),
         prediction: forecast.map(|forecast| forecast.total().to_string()),
@@ -251,7 +253,7 @@ fn queries_of<'a>(seen: &'a Seen, step: &'a MetricStep) -> impl Iterator<Item = 
 /// Returns a note on why the lock for unready replicas cannot work, if their number is unknown (R2).
 fn lock_is_off(seen: &Seen, step: &MetricStep) -> Option<String> {
     let has_lock = queries_of(seen, step).any(|it| it.checks.has_lock);
-    if !has_lock || seen.target.ready.is_some() || seen.observation.replicas == Replicas::ZERO {
+    if !has_lock || seen.target.ready.is_some() || seen.target.replicas.unwrap_or_default() == Replicas::ZERO {
         return None;
     }
     let why = match &seen.pods {

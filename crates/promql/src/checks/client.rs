@@ -11,7 +11,7 @@ use super::ranges::check_rates;
 use super::{Checked, ProbeContext, after_query, before_change};
 use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
-use crate::response::{OwnSeries, QueryResult, Value};
+use crate::response::{OwnSeries, Value};
 
 /// The result of one metric at one evaluation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -77,15 +77,15 @@ impl Prometheus {
     pub async fn probe(
         &self,
         query: &PlannedQuery,
-        result: QueryResult,
+        measured: Checked,
         context: &ProbeContext,
         deadline: Instant,
     ) -> Checked {
-        let Ok(plan) = query.plan() else { return result.into() };
-        let pods: Vec<String> = result.amounts.keys().cloned().collect();
+        let Ok(plan) = query.plan() else { return measured };
+        let pods: Vec<String> = measured.amounts.keys().cloned().collect();
         let pods = pods.iter().map(String::as_str).collect();
         let probes = Probes::new(self, query, context, own_series(context, &pods), deadline);
-        let checked = Box::pin(before_change(&probes, plan, result, context)).await;
+        let checked = Box::pin(before_change(&probes, plan, measured, context)).await;
         probes.with_warnings(checked)
     }
 

@@ -8,13 +8,12 @@ use super::probe::{Probe, Rows, row};
 use crate::observer::RequestKind;
 use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
-use crate::response::Pick;
 
 impl Prometheus {
     /// Returns a warning if no selector has had a series within [`HISTORY`]. A failed or incomplete probe gives none.
     pub async fn never_seen(&self, query: &PlannedQuery, deadline: Instant) -> Option<Cause> {
         let leaves = &query.plan().ok()?.leaves;
-        let picked = Probe::group(query).as_ref().map(Pick::matchers).unwrap_or_default();
+        let picked = Probe::picked(query);
         for leaf in leaves {
             let past = leaf.selector.within(&picked).range(HISTORY, leaf.offset);
             let text = row("series", &format!("count(last_over_time({past}))")).into();

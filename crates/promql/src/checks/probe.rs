@@ -76,6 +76,11 @@ impl Probe<'_> {
         Some(group)
     }
 
+    /// Returns the matchers that select the series of a metric with the field `series`.
+    pub(crate) fn picked(query: &PlannedQuery) -> Vec<String> {
+        Self::group(query).as_ref().map(Pick::matchers).unwrap_or_default()
+    }
+
     /// Returns the probe of the current series.
     pub(crate) fn current_text(&self) -> String {
         let leaf = self.leaf;

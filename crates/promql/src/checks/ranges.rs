@@ -17,7 +17,7 @@ pub(super) fn is_total(plan: &QueryPlan, context: &ProbeContext) -> bool {
 }
 
 /// Probes the selectors that need two samples, and reports one whose series lack them.
-pub(crate) async fn check_rates<S: Store>(
+pub async fn check_rates<S: Store>(
     store: &S,
     plan: &QueryPlan,
     context: &ProbeContext,

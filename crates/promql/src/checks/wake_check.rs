@@ -20,20 +20,24 @@ use crate::plan::{Leaf, PlanError, PlannedQuery};
 use crate::pod_names::PodNames;
 use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
-use crate::response::{Answer, Pick};
+use crate::response::Answer;
 pub use ended::ENDS_WITHIN;
 
 /// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
 /// counts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Origin {
+pub enum Origin {
+    /// There were no series.
     NoSeries,
+    /// The target's own pods.
     OwnPods,
+    /// A recording rule, which may read those pods.
     RecordingRule,
     /// A scrape job in which no scrape target is up.
     DeadJob(String),
     /// A scrape job that is too slow for the range of the selector's rate, with the message that says so (R41).
     SlowJob(String),
+    /// Something that runs without the target.
     Independent,
 }
 
@@ -44,9 +48,45 @@ struct Check<'a> {
     deadline: Instant,
 }
 
+/// Checks whether a query could scale the target up from zero. Returns `Err` with the reason if it could not, and
+/// `Ok(Some(_))` with a warning if the query has had no series in the last hours. `origin` probes one selector.
+pub async fn would_wake<Probed: Future<Output = Result<Origin, Failure>>>(
+    query: &PlannedQuery,
+    origin: impl Fn(Leaf) -> Probed,
+) -> Result<Option<Cause>, Cause> {
+    let cannot = |reason| Cause::CannotWake { reason };
+    let leaves = match query.plan() {
+        Ok(plan) => &plan.leaves,
+        // A query without selectors, such as a schedule with `hour()`, works without pods.
+        Err(PlanError::NoSeries) => return Ok(None),
+        Err(error) => return Err(cannot(format!("it cannot be probed: {error}"))),
+    };
+    if !query.depends_on_series_without(&[]) {
+        return Err(cannot("it divides by the replica count, which would be 0".to_owned()));
+    }
+    // The series of other services do not show this target's work.
+    let picked = Probe::picked(query);
+    let origins = try_join_all(leaves.iter().map(|leaf| origin(leaf.within(&picked)))).await;
+    let origins = origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
+
+    let unable = leaves.iter().zip(&origins);
+    let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
+    let unable: Vec<_> = unable.collect();
+    let selectors: Vec<_> = unable.iter().map(|(leaf, _)| &leaf.selector).collect();
+    match unable.first() {
+        Some((leaf, obstacle)) if !query.depends_on_series_without(&selectors) => Err(cannot(format!(
+            "the series of {} come only from {obstacle}",
+            leaf.name()
+        ))),
+        _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
+            Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() }))
+        }
+        _ => Ok(None),
+    }
+}
+
 impl Prometheus {
-    /// Checks whether a query could scale the target up from zero. Returns `Err` with the reason if it could not, and
-    /// `Ok(Some(_))` with a warning if the query has had no series in the last hours.
+    /// Runs [`would_wake`] on this source.
     ///
     /// `addresses` are the names and addresses of the target's current pods. `names` also matches its earlier pods.
     pub async fn would_wake(
@@ -56,16 +96,6 @@ impl Prometheus {
         names: Option<&PodNames>,
         deadline: Instant,
     ) -> Result<Option<Cause>, Cause> {
-        let cannot = |reason| Cause::CannotWake { reason };
-        let leaves = match query.plan() {
-            Ok(plan) => &plan.leaves,
-            // A query without selectors, such as a schedule with `hour()`, works without pods.
-            Err(PlanError::NoSeries) => return Ok(None),
-            Err(error) => return Err(cannot(format!("it cannot be probed: {error}"))),
-        };
-        if !query.depends_on_series_without(&[]) {
-            return Err(cannot("it divides by the replica count, which would be 0".to_owned()));
-        }
         let check = Check {
             prometheus: self,
             pods: KnownPods {
@@ -75,27 +105,7 @@ impl Prometheus {
             },
             deadline,
         };
-        // If the metric has a `series` field, check only the series that it selects. Those of other services do not
-        // show this target's work.
-        let picked = Probe::group(query).as_ref().map(Pick::matchers).unwrap_or_default();
-        let origins = try_join_all(leaves.iter().map(|leaf| check.origin(leaf.within(&picked)))).await;
-        let origins =
-            origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
-
-        let unable = leaves.iter().zip(&origins);
-        let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
-        let unable: Vec<_> = unable.collect();
-        let selectors: Vec<_> = unable.iter().map(|(leaf, _)| &leaf.selector).collect();
-        match unable.first() {
-            Some((leaf, obstacle)) if !query.depends_on_series_without(&selectors) => Err(cannot(format!(
-                "the series of {} come only from {obstacle}",
-                leaf.name()
-            ))),
-            _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
-                Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() }))
-            }
-            _ => Ok(None),
-        }
+        would_wake(query, |leaf| check.origin(leaf)).await
     }
 }
 

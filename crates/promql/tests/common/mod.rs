@@ -37,7 +37,7 @@ pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: 
     if !measured.reading.is_unprobed() {
         return measured;
     }
-    client.probe(query, measured.into_result(), context, deadline()).await
+    client.probe(query, measured, context, deadline()).await
 }
 
 /// Returns the reading's state and the kinds of its causes, without the numbers that depend on the clock.

@@ -29,7 +29,7 @@ async fn checked(server: &Fake, text: &str, context: &ProbeContext) -> Checked {
         .measure(&query(text), &BTreeSet::new(), context, long_deadline())
         .await;
     prometheus
-        .probe(&query(text), measured.checked.into_result(), context, long_deadline())
+        .probe(&query(text), measured.checked, context, long_deadline())
         .await
 }
 

@@ -2,10 +2,10 @@
 
 use autoscaler_core::Replicas;
 use autoscaler_core::history::{ReadinessLoss, ReadyReplicas};
+use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 
 use crate::autoscaler::memory::{Memory, ReadySource};
-use crate::autoscaler::spec::CompiledSpec;
 use crate::workload::pods::{PodsError, TargetPod};
 use crate::workload::scale_target::TargetView;
 
@@ -43,10 +43,14 @@ pub(super) fn note(
     observed.template = target.template.as_deref();
     observed.version = &target.resource_version;
     observed.progress_deadline = target.progress_deadline;
-    let locking = spec.queries().filter(|it| it.checks.has_lock);
-    let look_back = locking.map(|it| it.query.look_back()).max();
     let readiness = &mut memory.history.readiness;
-    observed.record(readiness, &mut memory.readiness_loss, &spec.policy, look_back, now);
+    observed.record(
+        readiness,
+        &mut memory.readiness_loss,
+        &spec.policy,
+        spec.lock_look_back(),
+        now,
+    );
 }
 
 fn count_ready(pods: &[TargetPod]) -> Replicas {

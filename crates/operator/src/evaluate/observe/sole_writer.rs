@@ -3,11 +3,12 @@
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Bounds, Policy, Replicas, explain};
+use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 
-use super::{Input, Obstacle};
+use super::Input;
 use crate::autoscaler::memory::Memory;
-use crate::autoscaler::spec::CompiledSpec;
+use crate::evaluate::blocked::Blocked;
 use crate::workload::conflicts::{Conflict, Writer};
 use crate::workload::scale_target::{OWNERSHIP_REMEDY, TargetView};
 
@@ -18,32 +19,30 @@ pub(super) async fn sole_writer(
     memory: &mut Memory,
     spec: &mut CompiledSpec,
     target: &TargetView,
-) -> Result<(), Obstacle> {
+) -> Result<(), Blocked> {
     let me = input.contender();
     let reference = &input.parsed().scale_target_ref;
     let conflict = input.context.conflicts.check(&input.snapshot.namespace, &me).await;
-    let checked = check_conflict(conflict, reference).and_then(|kept| {
+    let checked = check_conflict(conflict, reference, input.now).and_then(|kept| {
         check_unmanaged(input, target, spec)?;
         kept.iter()
-            .try_for_each(|(other, bounds)| keep_within(other, *bounds, spec))
+            .try_for_each(|(other, bounds)| keep_within(other, *bounds, spec, input.now))
     });
-    checked.map_err(|obstacle| obstacle.with_minimum(spec.policy.bounds, target))?;
+    if let Err(mut blocked) = checked {
+        if let Some(below) = target
+            .replicas
+            .and_then(|present| spec.policy.bounds.shortfall(present))
+        {
+            blocked.message = format!("{}; {}", blocked.message, explain::corrected(below));
+        }
+        return Err(blocked);
+    }
     if input.has_members
         && let Some(message) = contended_with_members(memory, &spec.policy, target, input.now)
     {
-        return Err(Obstacle::new(reason::CONTENDED, message));
+        return Err(input.blocked(reason::CONTENDED, message));
     }
     Ok(())
-}
-
-impl Obstacle {
-    /// Adds a note to the message if the target has fewer replicas than `minReplicas`.
-    fn with_minimum(mut self, bounds: Bounds, target: &TargetView) -> Self {
-        if let Some(below) = target.replicas.and_then(|present| bounds.shortfall(present)) {
-            self.message = format!("{}; {}", self.message, explain::corrected(below));
-        }
-        self
-    }
 }
 
 /// Fails if another autoscaler has precedence, or if the operator cannot check that. Returns the autoscalers that only
@@ -51,7 +50,8 @@ impl Obstacle {
 fn check_conflict(
     conflict: Conflict,
     ScaleTargetRef { kind, name, .. }: &ScaleTargetRef,
-) -> Result<Vec<(Writer, Bounds)>, Obstacle> {
+    now: Timestamp,
+) -> Result<Vec<(Writer, Bounds)>, Blocked> {
     let (reason, message) = match conflict {
         Conflict::None => return Ok(Vec::new()),
         Conflict::KeptWithin(others) => return Ok(others),
@@ -88,12 +88,12 @@ fn check_conflict(
             format!("the operator cannot check whether another autoscaler scales {kind} {name}: {permission}"),
         ),
     };
-    Err(Obstacle::new(reason, message))
+    Err(Blocked::new(reason, message, now))
 }
 
 /// Narrows the autoscaler's bounds to fit within those of another that has scaling disabled in both directions. This is
 /// necessary because the other still reverts a replica count outside its bounds.
-fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec) -> Result<(), Obstacle> {
+fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec, now: Timestamp) -> Result<(), Blocked> {
     let ours = spec.policy.bounds;
     let (min, max) = (theirs.min(), theirs.max());
     let note = format!("{} keeps the replicas between {min} and {max}", other.describe());
@@ -103,7 +103,7 @@ fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec) -> Resul
             ours.min(),
             ours.max()
         );
-        return Err(Obstacle::new(reason::TARGET_CONFLICT, message));
+        return Err(Blocked::new(reason::TARGET_CONFLICT, message, now));
     };
     if both != ours {
         spec.policy.bounds = both;
@@ -113,7 +113,7 @@ fn keep_within(other: &Writer, theirs: Bounds, spec: &mut CompiledSpec) -> Resul
 }
 
 /// Fails if the operator must leave the replicas to a controller or a tool, or if the target is being deleted.
-fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) -> Result<(), Obstacle> {
+fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) -> Result<(), Blocked> {
     let ScaleTargetRef { kind, name, .. } = &input.parsed().scale_target_ref;
     let (reason, message) = if !spec.ignores_owner
         && let Some(owner) = &target.owner
@@ -134,7 +134,7 @@ fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) 
     } else {
         return Ok(());
     };
-    Err(Obstacle::new(reason, message))
+    Err(input.blocked(reason, message))
 }
 
 /// Returns the consequence and the remedy if a tool is the sole owner of `spec.replicas`.
@@ -203,7 +203,7 @@ mod tests {
             created: Timestamp::UNIX_EPOCH,
             uid: "u-1".to_owned(),
         };
-        let Err(obstacle) = check_conflict(conflicts.check("default", &me).await, &reference) else {
+        let Err(obstacle) = check_conflict(conflicts.check("default", &me).await, &reference, me.created) else {
             panic!("expected the conflict check to fail");
         };
         (obstacle.reason, obstacle.message)

@@ -25,12 +25,11 @@ async fn e83_unreadable_scale_is_reported_as_failed_get_scale() {
     let reference = json!({"apiVersion": "example.com/v1", "kind": "Broker", "name": "web"});
     let reference: ScaleTargetRef = serde_json::from_value(reference).unwrap();
 
-    let obstacle: Obstacle = targets
+    let error = targets
         .live(&ScriptedServer::clock_and_guard().1, &reference, "default")
         .await
-        .unwrap_err()
-        .into();
-    let Obstacle { reason, message, .. } = obstacle;
+        .unwrap_err();
+    let Blocked { reason, message, .. } = Blocked::from_error(&error, Timestamp::UNIX_EPOCH);
     assert_eq!(reason, "FailedGetScale");
     assert!(message.contains("scale") && message.contains("HTTP 500"), "{message}");
     stop.cancel();

@@ -8,11 +8,11 @@ use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Idle, Sizes, Stop, Wish, Work};
 use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds};
+use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 
 use super::MembershipState;
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::spec::CompiledSpec;
 
 /// The result of the last evaluation, as input for membership checks.
 #[derive(Debug, Clone, PartialEq, Eq)]

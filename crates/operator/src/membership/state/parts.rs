@@ -2,6 +2,7 @@
 
 use autoscaler_api::SpecError;
 use autoscaler_core::Change;
+use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 
 use super::MembershipState;
@@ -9,7 +10,6 @@ use super::rebalance::RebalanceState;
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::memory::Memory;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
-use crate::autoscaler::spec::CompiledSpec;
 use crate::autoscaler::status::{StatusWrite, StoredStatus};
 use crate::clock::{Clock, Correction};
 

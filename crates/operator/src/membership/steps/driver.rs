@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::Status;
 use autoscaler_api::{ScaleTargetRef, SpecError};
+use autoscaler_evaluation::spec::CompiledSpec;
 
 use super::member_check::CheckError;
 use super::{
@@ -13,7 +14,6 @@ use super::{
     takeover,
 };
 use crate::api_server::snapshot::Snapshot;
-use crate::autoscaler::spec::CompiledSpec;
 use crate::context::Context;
 use crate::membership::profiles::CheckedProfile;
 use crate::membership::state::intent::Intent;

@@ -23,7 +23,7 @@ use crate::api_server::scripted::{Cut, ScriptedServer, pods, stateful_set};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
-use crate::evaluate::observe::Blocked;
+use crate::evaluate::blocked::Blocked;
 use crate::membership::profiles::Profiles;
 use crate::membership::reconcile::{poll_members_while, run_membership_check};
 use crate::membership::state::CurrentOperation;
@@ -176,7 +176,7 @@ impl TestCluster {
     pub(super) async fn report_early(&mut self) {
         let now = self.autoscaler.now(&self.context.clock);
         let blocked = Blocked::new(reason::INTERNAL_ERROR, "x".to_owned(), now);
-        let acted = Acted::blocked(blocked);
+        let acted = Acted::Blocked(blocked);
         report(&self.context, &mut self.autoscaler, acted).await;
     }
 

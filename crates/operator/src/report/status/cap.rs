@@ -9,28 +9,28 @@ use jiff::Timestamp;
 use super::time;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
-use crate::evaluate::observe::Seen;
+use crate::evaluate::decided::Decided;
 
 /// Sets the fields that the next leader needs, and the condition.
 pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
-    let cap = autoscaler.memory.cap;
+    let cap = autoscaler.memory.evaluation.cap;
     status.replica_cap = cap.map(|cap| cap.replicas.as_i32());
     status.replica_cap_until = cap.and_then(|cap| cap.expires).map(time);
-    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient) {
+    if matches!(acted, Acted::Blocked(blocked) if blocked.is_transient()) {
         return;
     }
-    let verdict = acted.decided().and_then(|decided| verdict(cap, &decided.seen));
+    let verdict = acted.decided().and_then(|decided| verdict(cap, decided));
     let generation = Some(autoscaler.snapshot.generation);
     FeatureCondition::ReplicaCapAvailable.set(&mut status.conditions, verdict, generation, now);
 }
 
-fn verdict(cap: Option<Cap>, seen: &Seen) -> Option<(FeatureReason, String)> {
-    let name = &seen.spec.cap.as_ref()?.name;
-    if let Some(finding) = seen.details.findings.iter().find(|finding| finding.is_about(name)) {
+fn verdict(cap: Option<Cap>, decided: &Decided) -> Option<(FeatureReason, String)> {
+    let name = &decided.seen.spec.cap.as_ref()?.name;
+    if let Some(finding) = decided.details.findings.iter().find(|finding| finding.is_about(name)) {
         let message = format!("{name} sets no cap, because {}", explain::cause(&finding.cause));
         return Some((feature::CAP_QUERY_FAILED, message));
     }
-    Some(cap_available(cap, seen.cap_reading.as_ref()?))
+    Some(cap_available(cap, decided.cap_reading.as_ref()?))
 }
 
 fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String) {

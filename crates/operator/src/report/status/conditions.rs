@@ -26,8 +26,8 @@ use crate::act::{Acted, Effect};
 use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::status::{ConditionStates, Finding};
-use crate::evaluate::decide::Decided;
-use crate::evaluate::observe::Blocked;
+use crate::evaluate::blocked::Blocked;
+use crate::evaluate::decided::Decided;
 use crate::membership::state::MembershipState;
 use crate::workload::scale_target::TargetError;
 

@@ -4,12 +4,12 @@ use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_api::convert::Calendar;
 use autoscaler_core::{FailureClass, explain};
+use autoscaler_evaluation::spec::Planning;
 use jiff::Timestamp;
 
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::spec::Planning;
-use crate::evaluate::observe::Seen;
+use crate::evaluate::decided::Decided;
 use crate::forecasts::Unavailable;
 
 /// Sets the schedule fields and the two conditions.
@@ -25,17 +25,17 @@ pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscale
     };
     set(FeatureCondition::SchedulesValid, planning.and_then(schedules_valid));
     match acted {
-        Acted::Decided { decided, .. } => set(FeatureCondition::ForecastAvailable, forecast_available(&decided.seen)),
+        Acted::Decided { decided, .. } => set(FeatureCondition::ForecastAvailable, forecast_available(decided)),
         // Keep the condition, because a brief problem must not restart the timer of its alert.
-        Acted::Blocked(blocked) if blocked.is_transient => {}
+        Acted::Blocked(blocked) if blocked.is_transient() => {}
         Acted::Blocked(_) => set(FeatureCondition::ForecastAvailable, None),
     }
 }
 
 /// Returns why a metric has no forecast, if the spec asks for one.
-pub(super) fn no_forecast(seen: &Seen, metric: &str) -> Option<String> {
-    let obstacle = seen.spec.planning.as_ref()?.obstacle(metric).map(str::to_owned);
-    let mut missing = seen.missing_forecasts.iter();
+pub(super) fn no_forecast(decided: &Decided, metric: &str) -> Option<String> {
+    let obstacle = decided.seen.spec.planning.as_ref()?.obstacle(metric).map(str::to_owned);
+    let mut missing = decided.missing_forecasts.iter();
     let why = obstacle.or_else(|| missing.find(|(name, _)| name == metric).map(|(_, why)| describe(why).1))?;
     Some(format!("metric {metric} has no forecast, because {why}"))
 }
@@ -55,18 +55,18 @@ fn schedules_valid(planning: &Planning) -> Option<(FeatureReason, String)> {
 }
 
 /// Returns no condition while a schedule switches the target off, because its metrics then have no value.
-fn forecast_available(seen: &Seen) -> Option<(FeatureReason, String)> {
-    let planning = seen.spec.planning.as_ref()?;
-    if !planning.has_forecast || seen.details.scheduled.is_off() {
+fn forecast_available(decided: &Decided) -> Option<(FeatureReason, String)> {
+    let planning = decided.seen.spec.planning.as_ref()?;
+    if !planning.has_forecast || decided.details.scheduled.is_off() {
         return None;
     }
-    let reason = match seen.missing_forecasts.first() {
+    let reason = match decided.missing_forecasts.first() {
         Some((_, why)) => describe(why).0,
-        None if seen.details.forecasts.is_empty() => feature::NO_FORECASTABLE_METRIC,
+        None if decided.details.forecasts.is_empty() => feature::NO_FORECASTABLE_METRIC,
         None => feature::FORECAST_COMPUTED,
     };
-    let parts = seen.spec.policy.metrics.iter().map(|metric| {
-        no_forecast(seen, &metric.name).unwrap_or_else(|| format!("metric {} has a forecast", metric.name))
+    let parts = decided.seen.spec.policy.metrics.iter().map(|metric| {
+        no_forecast(decided, &metric.name).unwrap_or_else(|| format!("metric {} has a forecast", metric.name))
     });
     Some((reason, parts.collect::<Vec<_>>().join("; ")))
 }

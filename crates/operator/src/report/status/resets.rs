@@ -10,7 +10,7 @@ use super::time;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::status::StoredStatus;
-use crate::evaluate::decide::Decided;
+use crate::evaluate::decided::Decided;
 
 /// The longest time between two resets that count as repeated.
 const LONGEST_PERIOD: SignedDuration = SignedDuration::from_hours(24);

@@ -215,7 +215,7 @@ fn reason_that_prevents_a_decision_sets_only_the_affected_conditions_to_false(
 ) {
     let autoscaler = autoscaler(&json!({}));
     let blocked = Blocked::new(reason, "the cause".to_owned(), at(1));
-    let status = after(&autoscaler, &Acted::blocked(blocked), at(1));
+    let status = after(&autoscaler, &Acted::Blocked(blocked), at(1));
     let found = ["Ready", "ScalingActive", "AbleToScale"].map(|condition| reason_of(&status, condition).0);
     assert_eq!(found, [ready, active, able]);
     assert_eq!(status.conditions[0].message, "the cause");

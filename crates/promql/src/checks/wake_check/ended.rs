@@ -11,7 +11,6 @@ use crate::observer::RequestKind;
 use crate::plan::{Leaf, PlannedQuery};
 use crate::pod_names::PodNames;
 use crate::prometheus::Prometheus;
-use crate::response::Pick;
 
 /// The time after a scale to zero within which a series counts as having ended with the last pod. It covers the pod's
 /// termination, and the five minutes for which Prometheus finds a pushed series.
@@ -39,7 +38,7 @@ impl Prometheus {
             },
             deadline,
         };
-        let picked = Probe::group(query).as_ref().map(Pick::matchers).unwrap_or_default();
+        let picked = Probe::picked(query);
         let (mut gone, mut first) = (Vec::new(), None);
         for whole in &plan.leaves {
             let leaf = whole.alone().within(&picked);

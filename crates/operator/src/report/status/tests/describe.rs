@@ -66,7 +66,7 @@ fn at_zero(min_replicas: u32, reading: Reading) -> MetricAutoscalerStatus {
 
 fn blocked(reason: &'static str) -> MetricAutoscalerStatus {
     let blocked = Blocked::new(reason, "<cause and remedy>".to_owned(), at(1));
-    after(&autoscaler(&json!({})), &Acted::blocked(blocked), at(1))
+    after(&autoscaler(&json!({})), &Acted::Blocked(blocked), at(1))
 }
 
 fn typical_states() -> Vec<(&'static str, MetricAutoscalerStatus)> {

@@ -71,7 +71,7 @@ pub(super) fn decided_at<const N: usize>(
     now: Timestamp,
 ) -> Box<Decided> {
     let spec = autoscaler.spec.clone().unwrap();
-    let mode = crate::autoscaler::spec::limited_mode(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
+    let mode = crate::autoscaler::mode::limited_mode(autoscaler.snapshot.spec().unwrap().mode, MaxMode::Active);
     let standing = if mode == Mode::Active {
         Standing::Acts
     } else {
@@ -93,19 +93,17 @@ pub(super) fn decided_at<const N: usize>(
     let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
     let namespace = "default".to_owned();
     let seen = Seen {
-        own_queues: Vec::new(),
-        missing_forecasts: Vec::new(),
-        cap_reading: None,
         conflict: None,
         tool_ownership: None,
-        owned_pods: std::collections::HashMap::new(),
-        history: None,
         readiness_loss: autoscaler.memory.readiness_loss.clone(),
-        details: autoscaler_core::Details::default(),
+        rollout: None,
+        clock_skew: None,
         pods: Ok(None),
         sources: autoscaler.memory.sources.clone(),
-        observation,
-        target: target(),
+        target: TargetView {
+            ready: observation.ready,
+            ..target()
+        },
         reference,
         namespace,
         spec,
@@ -116,6 +114,11 @@ pub(super) fn decided_at<const N: usize>(
         decision,
         free: None,
         fight: None,
+        details: autoscaler_core::Details::default(),
+        cap_reading: None,
+        own_queues: Vec::new(),
+        missing_forecasts: Vec::new(),
+        owned_pods: std::collections::HashMap::new(),
         seen: Box::new(seen),
     })
 }

@@ -1,0 +1,112 @@
+//! Checks whether a rate lacks samples, for the results that no other probe examines (R41).
+//!
+//! Such a rate makes its query return nothing, NaN or a default value, or leave out some pods. A healthy, idle workload
+//! can have the same result for days, so each result is checked when it appears, and again only if it matters.
+
+use autoscaler_core::{Cause, Finding, Quantity, Reading};
+use autoscaler_promql::QueryPlan;
+use futures::future::join_all;
+
+use crate::host::{Host, Source};
+use crate::memory::{Memory, ResultKind};
+use crate::results::{Decided, Results};
+use crate::spec::QueryMetric;
+
+/// Probes the rates that are due. Returns whether there were any.
+pub(crate) async fn check(results: &mut Results<'_>, decided: &Decided, host: &mut impl Host) -> Option<bool> {
+    let due = find_due(results, decided, host.state().1);
+    if due.is_empty() {
+        return Some(false);
+    }
+    let source = &host.source();
+    let mut probes = Vec::new();
+    for &(metric, _) in &due {
+        let context = results.target.probe_context(metric, &decided.decision.history);
+        probes.push(async move { source.check_rates(metric, &context).await });
+    }
+    let answers = host.wait(&mut results.target, Box::pin(join_all(probes))).await?;
+
+    let (history, memory) = host.state();
+    for ((metric, kind), answer) in due.into_iter().zip(answers) {
+        let is_cap = results.spec.cap.as_ref().is_some_and(|cap| cap.name == metric.name);
+        let cause = match answer {
+            None => {
+                memory.checked_results.push((metric.query.shared_text(), kind));
+                continue;
+            }
+            Some(cause @ Cause::ProbeFailed(_)) if kind == ResultKind::Empty && !is_cap => cause,
+            // The next evaluation tries again.
+            Some(Cause::ProbeFailed(_)) => continue,
+            // A cap that can never see the load would block every scale-up.
+            Some(cause @ Cause::ShortRange { .. }) if is_cap => {
+                results.cap = Some(Reading::Missing { source_proven: false });
+                cause
+            }
+            Some(cause @ Cause::ShortRange { .. }) if kind == ResultKind::PerPod => cause,
+            Some(_) if is_cap || kind == ResultKind::PerPod => continue,
+            Some(cause) if kind == ResultKind::Empty => {
+                results.findings.explained.push(metric.name.clone());
+                cause
+            }
+            Some(_) => {
+                // Request the full probe, which holds or corrects a number.
+                history.has_late_samples = true;
+                continue;
+            }
+        };
+        results.findings.of_checks.push(Finding::new(&metric.name, cause));
+    }
+    Some(true)
+}
+
+/// Returns the queries to check. Keeps in `memory` only the results that need no new check.
+fn find_due<'a>(results: &Results<'a>, decided: &Decided, memory: &mut Memory) -> Vec<(&'a QueryMetric, ResultKind)> {
+    let decision = &decided.decision;
+    let may_change = decided.needs_probe() || decision.change().is_some();
+    let is_scaling_up = may_change && decision.merged().is_some_and(|(_, wanted)| wanted > decision.current);
+    let matters = may_change || decision.metrics().any(|step| step.blocks_since().is_some());
+
+    let known = std::mem::take(&mut memory.checked_results);
+    let mut due = Vec::new();
+    let mut add = |metric: &'a QueryMetric, reading: &Reading, must_repeat: bool| {
+        if !metric.checks.is_checked || !metric.query.plan().is_ok_and(QueryPlan::has_rate) {
+            return;
+        }
+        let kind = match reading.value() {
+            None => ResultKind::Empty,
+            Some(_) if metric.checks.per_pod.is_some() => ResultKind::PerPod,
+            Some(value) if value > Quantity::ZERO => ResultKind::Positive,
+            Some(_) => ResultKind::Zero,
+        };
+        let result = (metric.query.shared_text(), kind);
+        if known.contains(&result) && !must_repeat {
+            memory.checked_results.push(result);
+        } else if !is_scaling_up {
+            due.push((metric, kind));
+        }
+    };
+    for (_, metric, reading) in results.queries() {
+        // The proof of R4 includes this check.
+        if metric.checks.counts_as_zero(reading) || decision.is_asleep() && !metric.may_wake() {
+            continue;
+        }
+        let step = decision.metrics().find(|step| step.metric == metric.name);
+        let lacks_pods = step.and_then(|step| step.pods).is_some_and(|pods| pods.missing > 0);
+        if is_empty(reading) {
+            add(metric, reading, matters);
+        } else if lacks_pods || metric.has_constant() && reading.is_unprobed() && !decided.needs_probe() {
+            add(metric, reading, false);
+        }
+    }
+    if let (Some(cap), Some(reading)) = (&results.spec.cap, &results.cap) {
+        let is_partial = matches!(reading, Reading::Partial { .. });
+        if is_empty(reading) || is_partial || decision.trail.cap.is_some() {
+            add(cap, reading, is_partial);
+        }
+    }
+    due
+}
+
+const fn is_empty(reading: &Reading) -> bool {
+    matches!(reading, Reading::Missing { .. } | Reading::NotANumber { .. })
+}

@@ -1,0 +1,103 @@
+//! The steps of an evaluation, in their order.
+
+use autoscaler_core::removal::RemovalInput;
+use autoscaler_core::{Decision, Details, Fight, History, Inputs, Reading};
+use autoscaler_promql::Measured;
+
+use crate::checks::{asleep, before_change, empty_rates, empty_results};
+use crate::host::{Host, Source};
+use crate::results::{Decided, Results};
+use crate::spec::{CompiledSpec, QueryMetric};
+use crate::target::Target;
+use crate::{latency, read};
+
+/// One evaluation. Call [`read`](Self::read), [`decide`](Self::decide) and [`finish`](Self::finish). A step returns
+/// `None` if the host has abandoned the evaluation.
+#[derive(Debug)]
+pub struct Evaluation<'a>(Results<'a>);
+
+/// The result of an evaluation.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The decision to carry out.
+    pub decision: Decision,
+    /// See [`Decided::free`].
+    pub free: Option<Box<Decision>>,
+    /// The fight with another writer that reverts the operator's changes (R22).
+    pub fight: Option<Fight>,
+    /// The schedules, forecasts, cap and pods that the decision has used.
+    pub details: Details,
+    /// The reading of the `maxReplicasFrom` query, if the spec has one.
+    pub cap_reading: Option<Reading>,
+    /// The metrics that add up queues of the target's pods, as of the last probes.
+    pub own_queues: Vec<String>,
+}
+
+impl<'a> Evaluation<'a> {
+    /// Reads every metric, and the query of `maxReplicasFrom`.
+    pub async fn read(spec: &'a CompiledSpec, target: Target, host: &mut impl Host) -> Option<Self> {
+        let mut results = read::read_all(spec, target, host).await?;
+        results.findings.guesses = empty_results::guess_reasons(&results, host.state().1);
+        Some(Self(results))
+    }
+
+    /// Decides, runs the data checks that this decision needs, and decides again on their results.
+    ///
+    /// A steady target needs checks only for a new empty or default result, or while its samples are late.
+    pub async fn decide(&mut self, host: &mut impl Host) -> Option<Decided> {
+        let results = &mut self.0;
+        asleep::check(results, host).await?;
+        latency::read_recent(results, host).await?;
+        let mut decided = results.decide(host);
+        if empty_rates::check(results, &decided, host).await? {
+            decided = results.decide(host);
+        }
+        if decided.needs_probe() {
+            Box::pin(before_change::check(results, &decided.decision, host)).await?;
+            decided = results.decide(host);
+        }
+        Some(decided)
+    }
+
+    /// Limits the decision if another writer keeps reverting the operator's changes, and stores its history.
+    pub fn finish(self, Decided { mut decision, free }: Decided, host: &mut impl Host) -> Outcome {
+        let fight = decision.limit_in_fight(&self.0.spec.policy);
+        let (history, memory) = host.state();
+        *history = decision.history.clone();
+        Outcome {
+            decision,
+            free,
+            fight,
+            details: self.0.details,
+            cap_reading: self.0.cap,
+            own_queues: memory.own_queues.clone(),
+        }
+    }
+
+    /// Returns the target, with any change that the host has made during a wait.
+    pub const fn target(&self) -> &Target {
+        &self.0.target
+    }
+
+    /// Sends the query of `spec.busyPods`, and probes its result (R34).
+    pub async fn read_busy_pods(&self, query: &QueryMetric, history: &History, source: &impl Source) -> Measured {
+        let context = self.0.target.probe_context(query, history);
+        read::read_limiting(source, query, &context, |_| true).await
+    }
+
+    /// Decides again, now with the pods that a scale-down could remove (R34).
+    pub fn decide_with_pods(&mut self, pods: RemovalInput, host: &mut impl Host) -> Decided {
+        self.0.details.busy_pods = Some(pods);
+        self.0.decide(host)
+    }
+
+    /// Returns a decision that only explains the metrics, without data checks or any change of state.
+    pub fn into_explanation(self, history: &History) -> Decision {
+        let mut results = self.0;
+        results.fill_inputs();
+        let (spec, target) = (results.spec, &results.target);
+        let mut inputs = Inputs::new(&spec.policy, &target.observation, history, target.now);
+        inputs.queue = spec.queue.as_deref().copied();
+        inputs.decide(&mut results.details, |_, _| None)
+    }
+}

@@ -1,0 +1,49 @@
+//! The state that one evaluation passes to the next, beside the history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use autoscaler_core::cap::Cap;
+use autoscaler_promql::PlannedQuery;
+use jiff::Timestamp;
+
+use crate::latency::LatencyState;
+
+/// What the evaluations of one autoscaler remember. Only the cap is stored in the status.
+#[derive(Debug, Default)]
+pub struct Memory {
+    /// The cap of `maxReplicasFrom` at the last decision.
+    pub cap: Option<Cap>,
+    /// The state of each metric that is a latency, by name (R40).
+    pub(crate) latencies: BTreeMap<String, LatencyState>,
+    /// The metrics that add up queues of the target's pods, as of the last probes.
+    pub(crate) own_queues: Vec<String>,
+    /// The queries of the spec that have returned a value.
+    pub(crate) had_value: Vec<Arc<str>>,
+    /// The query results whose rates had enough samples at their last check (R41).
+    pub(crate) checked_results: Vec<(Arc<str>, ResultKind)>,
+    /// The queries whose series did not end with the last pod, each with the start of that sleep (R25).
+    pub(crate) passed_sleep_check: Vec<(Arc<str>, Timestamp)>,
+}
+
+/// A kind of result for which the samples of a query's rates were checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ResultKind {
+    Empty,
+    /// A number from a query with `perPod`.
+    PerPod,
+    Zero,
+    Positive,
+}
+
+impl Memory {
+    /// Returns whether a query has returned a value.
+    pub fn has_had_value(&self, query: &PlannedQuery) -> bool {
+        self.had_value.contains(&query.shared_text())
+    }
+
+    /// Forgets what depends on the times in the history. Call it when the history is replaced.
+    pub fn forget_history(&mut self) {
+        self.latencies.clear();
+    }
+}

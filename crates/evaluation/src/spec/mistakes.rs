@@ -1,0 +1,96 @@
+//! Finds the mistakes in a spec's metrics that need no data (R45).
+
+use std::collections::BTreeSet;
+
+use autoscaler_api::v1beta1::Spec;
+use autoscaler_core::{Policy, SelectPolicy, Target};
+use autoscaler_promql::mistakes::{
+    LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, SeriesShape, advised_range, ignored_rules,
+};
+
+use super::{CompiledMetric, CompiledSpec};
+
+impl CompiledSpec {
+    /// Adds a warning for each metric of `spec` that has a mistake. `lint_ignore` lists the silenced rules.
+    #[must_use]
+    pub fn with_mistakes(mut self, spec: &Spec, lint_ignore: &str) -> Self {
+        let mut likely = Vec::new();
+        let mut rules = BTreeSet::new();
+        for metric in self.metrics.iter() {
+            let Some(found) = mistake(metric, spec, &self.policy, lint_ignore) else {
+                continue;
+            };
+            let message = format!("in metric {}, {}: {}", metric.name(), found.message, found.advice());
+            if found.is_likely {
+                rules.insert(found.kind.rule());
+                likely.push(message);
+            } else {
+                self.flaws.push(message);
+            }
+        }
+        self.has_likely_mistake = !likely.is_empty();
+        if self.has_likely_mistake {
+            let rules = Vec::from_iter(rules).join(",");
+            // After the first mistake, because a long message is clipped.
+            likely.insert(
+                1,
+                format!("to silence a false warning, annotate with {LINT_IGNORE}={rules}"),
+            );
+            self.flaws.insert(0, likely.join("; "));
+        }
+        self
+    }
+}
+
+impl CompiledMetric {
+    /// Returns the mistake if this metric rises during a leave, and so would abort it (M5).
+    pub fn aborts_leave(&self, spec: &Spec, policy: &Policy) -> Option<QueryMistake> {
+        let profile = &spec.membership.as_ref()?.profile_name;
+        if policy.scale_down.select == SelectPolicy::Disabled {
+            return None;
+        }
+        let mut names = self.series_names().into_iter();
+        names.find_map(|name| QueryMistake::aborts_leave(profile, name))
+    }
+}
+
+/// Returns the mistake in a metric that `lint_ignore` does not silence, if it has one (R45).
+fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
+    /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
+    const LONGEST_QUERY: usize = 500;
+    let own = policy.metrics.iter().find(|it| it.name == metric.name());
+    let target = own.and_then(|it| it.target).map(Target::kind);
+    let mut candidates = match metric {
+        CompiledMetric::Query(metric) => {
+            let used = QueryUse {
+                query: &metric.query,
+                target,
+                is_per_pod: metric.checks.per_pod.is_some(),
+                picks_series: metric.query.pick().is_some(),
+                shape: SeriesShape::Unknown,
+            };
+            let range = advised_range(None, metric.checks.interval);
+            vec![used.raw_counter(None, range), used.wrong_target()]
+        }
+        CompiledMetric::Api { api, .. } => match (api.adapter_name(), target) {
+            (Some(name), Some(target)) => vec![QueryMistake::value_for_queue(name, target)],
+            _ => Vec::new(),
+        },
+        CompiledMetric::Unknown { .. } => return None,
+    };
+    // First, because its remedy replaces the metric.
+    candidates.insert(0, metric.aborts_leave(spec, policy));
+    let is_silenced = |kind: MistakeKind| ignored_rules(lint_ignore).any(|it| it.eq_ignore_ascii_case(kind.rule()));
+    // A likely mistake comes before a hint.
+    let mut found = candidates
+        .into_iter()
+        .flatten()
+        .filter(|found| !is_silenced(found.kind))
+        .min_by_key(|found| !found.is_likely)?;
+    if let Remedy::Query { query, .. } = &mut found.remedy
+        && query.len() > LONGEST_QUERY
+    {
+        "what kubectl mas lint suggests".clone_into(query);
+    }
+    Some(found)
+}

@@ -1,0 +1,56 @@
+//! The observed state of the workload that an evaluation decides on.
+
+use autoscaler_core::history::ReadinessLoss;
+use autoscaler_core::{History, Observation, Startup};
+use autoscaler_promql::{PodNames, ProbeContext, Workload};
+use jiff::Timestamp;
+
+use crate::spec::QueryMetric;
+
+/// The target, as observed at the start of an evaluation.
+#[derive(Debug)]
+pub struct Target {
+    /// The time of the observation.
+    pub now: Timestamp,
+    /// The replicas, pods and rollout. Each decision fills in the readings.
+    pub observation: Observation,
+    /// Why the target's pods are unknown, if a metric needs them.
+    pub pods_error: Option<String>,
+    /// The namespace of the target.
+    pub namespace: String,
+    /// The pattern that the names of the target's pods follow, if there is one.
+    pub name_pattern: Option<PodNames>,
+    /// The pods that count toward the replicas, if others run beside them, as in a blue-green preview.
+    pub serving_pods: Option<PodNames>,
+    /// The replicas that turned unready.
+    pub readiness_loss: ReadinessLoss,
+    /// How far the replicas have started, if that is known.
+    pub startup: Option<Startup>,
+    /// Whether the target is a Deployment with pods of an older template (R18).
+    pub has_old_replica_set: bool,
+    /// The name of the pod whose member is leaving its cluster, if there is one (M5).
+    pub leaver: Option<String>,
+    /// Whether a cluster is moving to a member count that was decided earlier (M20).
+    pub has_member_goal: bool,
+}
+
+impl Target {
+    /// Returns the settings of a metric's data checks, with the target's pod names and replicas added.
+    pub(crate) fn probe_context(&self, metric: &QueryMetric, history: &History) -> ProbeContext {
+        let Observation { replicas, ready, .. } = self.observation;
+        ProbeContext {
+            namespace: self.namespace.clone(),
+            pod_names: self.name_pattern.clone().or_else(|| self.current_pod_names()),
+            serving_pods: self.serving_pods.clone(),
+            workload: Workload::new(replicas, ready, history, metric.query.look_back(), self.now),
+            readiness_loss: self.readiness_loss.clone(),
+            ..metric.checks.clone()
+        }
+    }
+
+    fn current_pod_names(&self) -> Option<PodNames> {
+        let pods = self.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
+        let names: Vec<&str> = pods.iter().map(|pod| pod.name.as_str()).collect();
+        PodNames::for_pods(&names)
+    }
+}

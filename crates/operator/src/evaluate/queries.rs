@@ -1,0 +1,113 @@
+//! Answers the queries and probes of an evaluation, from Prometheus and the metrics APIs.
+
+use autoscaler_core::per_pod::{Pod, PodSamples};
+use autoscaler_core::{Cause, Failure, Quantity, Reading};
+use autoscaler_evaluation::Source;
+use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
+use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
+use jiff::SignedDuration;
+
+use super::query_deadline::QueryDeadline;
+use super::seen::Seen;
+use crate::metrics_api::{self, MetricsApi, Scope, When};
+use crate::workload::pods::TargetPod;
+
+/// The queries of one step, which share a deadline.
+pub(crate) struct Queries<'a> {
+    pub metrics_api: &'a MetricsApi,
+    pub seen: &'a Seen,
+    pub timeout: QueryDeadline,
+}
+
+impl Source for Queries<'_> {
+    async fn measure(&self, metric: &QueryMetric, context: &ProbeContext) -> Measured {
+        let prometheus = match self.seen.sources.client(&metric.source) {
+            Ok(prometheus) => prometheus,
+            Err(failure) => return Reading::Failed(failure).into(),
+        };
+        let pods = self.seen.known_pods().iter().map(|own| own.pod.name.as_str()).collect();
+        let deadline = self.timeout.deadline;
+        let mut measured = prometheus.measure(&metric.query, &pods, context, deadline).await;
+        measured.checked.reading = self.timeout.explain(measured.checked.reading);
+        self.timeout.explain_probes(&mut measured.checked.causes);
+        measured
+    }
+
+    async fn read_api(&self, metric: &ApiMetric, max_sample_age: SignedDuration) -> (Reading, Option<PodSamples>) {
+        let scope = Scope {
+            namespace: &self.seen.namespace,
+            selector: self.seen.target.selector.as_deref(),
+            pods: self.seen.known_pods(),
+        };
+        let when = When {
+            now: self.seen.now,
+            interval: self.seen.spec.interval,
+            deadline: self.timeout.deadline,
+        };
+        let (reading, samples) = self.metrics_api.read(metric, scope, max_sample_age, when).await;
+        (self.timeout.explain(reading), samples)
+    }
+
+    fn requests(&self, resource: &Resource) -> Result<Vec<Pod>, Failure> {
+        metrics_api::requests(resource, self.seen.known_pods())
+    }
+
+    async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked {
+        let Ok(prometheus) = self.seen.sources.client(&metric.source) else {
+            return measured;
+        };
+        let deadline = self.timeout.deadline;
+        let mut checked = prometheus.probe(&metric.query, measured, context, deadline).await;
+        self.timeout.explain_probes(&mut checked.causes);
+        checked
+    }
+
+    async fn check_rates(&self, metric: &QueryMetric, context: &ProbeContext) -> Option<Cause> {
+        let prometheus = self.seen.sources.client(&metric.source).ok()?;
+        let found = prometheus
+            .check_rates(&metric.query, context, self.timeout.deadline)
+            .await;
+        let mut found = found.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)));
+        self.timeout.explain_probes(found.as_mut_slice());
+        found
+    }
+
+    async fn never_seen(&self, metric: &QueryMetric) -> Option<Cause> {
+        let prometheus = self.seen.sources.client(&metric.source).ok()?;
+        prometheus.never_seen(&metric.query, self.timeout.deadline).await
+    }
+
+    async fn would_wake(&self, metric: &QueryMetric, names: Option<&PodNames>) -> Result<Option<Cause>, Cause> {
+        let cannot = |reason| Err(Cause::CannotWake { reason });
+        if let Err(error) = &self.seen.pods {
+            return cannot(format!("the target's pods are unknown: {error}"));
+        }
+        let Ok(prometheus) = self.seen.sources.client(&metric.source) else {
+            return cannot("its source is not configured".to_owned());
+        };
+        let addresses: Vec<String> = self.seen.known_pods().iter().flat_map(TargetPod::addresses).collect();
+        let deadline = self.timeout.deadline;
+        prometheus.would_wake(&metric.query, &addresses, names, deadline).await
+    }
+
+    async fn ended_with_last_pod(
+        &self,
+        metric: &QueryMetric,
+        asleep_for: SignedDuration,
+        names: Option<&PodNames>,
+    ) -> Result<Option<Cause>, Failure> {
+        let prometheus = self.seen.sources.client(&metric.source)?;
+        let deadline = self.timeout.deadline;
+        prometheus
+            .ended_with_last_pod(&metric.query, asleep_for, names, deadline)
+            .await
+    }
+
+    async fn recent_latency(&self, metric: &QueryMetric, period: SignedDuration) -> Option<Quantity> {
+        let prometheus = self.seen.sources.client(&metric.source).ok()?;
+        let deadline = self.timeout.deadline;
+        prometheus
+            .recent_latency(&metric.query, period.unsigned_abs(), deadline)
+            .await
+    }
+}
