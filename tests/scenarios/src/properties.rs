@@ -1,7 +1,9 @@
-//! The two properties of the data checks, over generated worlds (R1, R2, R2a, R14).
+//! The properties of the data checks, over generated worlds (R1, R2, R2a, R14, R25, R41).
 //!
 //! - Liveness: on healthy data the target follows its load as it does with `dataChecks: Disabled`.
 //! - Safety: lost data alone causes no scale-down.
+//! - A target scales to zero if and only if its series can wake it.
+//! - A range that is too short for a result is named.
 //!
 //! `routine.rs` adds deploys, evictions and outages of the pods. The worlds here leave out what R2 cannot tell from
 //! less load:
@@ -232,6 +234,31 @@ proptest! {
         }
         let lowest = world.run(end + minutes(15)).min();
         prop_assert!(lowest >= Some(least), "{lowest:?}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn r25_idle_target_sleeps_only_if_its_series_can_wake_it(setup in tidy(), needed in 1..=4_u32) {
+        let has_exporter = matches!(setup.supplier, Supplier::Exporters(_));
+        let setup = Setup { may_sleep: setup.supplier != Supplier::PerPod, ..setup };
+        let mut world = Monitored::new(&setup, needed, minutes(30), true);
+        world.needed = 0;
+        let idle = world.run(minutes(40)).last();
+        prop_assert_eq!(idle, Some(u32::from(!has_exporter)), "{}", world.summary);
+        world.needed = needed;
+        prop_assert!(world.run(minutes(15)).any(|replicas| replicas > 0), "{}", world.summary);
+    }
+
+    #[test]
+    fn r41_range_without_two_samples_holds_and_is_named(setup in tidy(), needed in 1..=10_u32, percent in 50..=100) {
+        let range = Some(seconds(setup.scrape.as_secs() * i64::from(percent) / 100));
+        let setup = Setup { range, delay: SignedDuration::ZERO, ..setup };
+        let mut world = Monitored::new(&setup, needed, minutes(30), true);
+        prop_assert!(world.run(minutes(8)).all(|replicas| replicas == needed), "{}", world.summary);
+        prop_assert!(world.summary.contains("holds too few samples"), "{}", world.summary);
     }
 }
 

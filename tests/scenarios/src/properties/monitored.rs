@@ -73,6 +73,8 @@ pub(super) struct Setup {
     pub strategy: Strategy,
     /// Whether a pod of a StatefulSet has the `instance` label of its predecessor, and so continues its series.
     pub keeps_instance: bool,
+    /// Whether `minReplicas` is 0, with an idle time of five minutes.
+    pub may_sleep: bool,
 }
 
 impl Default for Setup {
@@ -93,6 +95,7 @@ impl Default for Setup {
             startup: SignedDuration::ZERO,
             exports_while_starting: false,
             keeps_instance: false,
+            may_sleep: false,
             strategy: Strategy::Rolling {
                 surge: 25,
                 unavailable: 25,
@@ -451,9 +454,10 @@ fn scenario(setup: &Setup, is_checked: bool) -> Scenario {
         "averageValue"
     };
     let checks = if is_checked { "Enabled" } else { "Disabled" };
+    let bounds = if setup.may_sleep { "0 40 idle 5m" } else { "1 40" };
     let window = setup.window.as_secs();
     let text = format!(
-        "scenario generated\npolicy\n bounds 1 40\n metric load {kind} 100 of {query} dataChecks {checks}\n \
+        "scenario generated\npolicy\n bounds {bounds}\n metric load {kind} 100 of {query} dataChecks {checks}\n \
          scaleDown window {window}s\nevent 0s replicas 1\nat 0s 1 because missing"
     );
     crate::parse(&text).unwrap().remove(0)
