@@ -501,6 +501,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+                nullable: true
               minReplicas:
                 default: 1
                 description: "The minimum number of replicas: at least 1, default 1. If a user scales the target to 0, the autoscaler pauses and leaves the target at 0."
@@ -700,6 +701,9 @@ spec:
             - fieldPath: .membership
               message: "membership is only for a StatefulSet: its pods have an order, and the highest one is the member that leaves"
               rule: "!has(self.membership) || (self.scaleTargetRef.kind == 'StatefulSet' && self.scaleTargetRef.apiVersion.startsWith('apps/'))"
+            - rule: has(self.metrics)
+              message: v1alpha1 needs a metric
+              fieldPath: .metrics
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica
@@ -1123,6 +1127,11 @@ spec:
                     description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
                     type: string
                     format: date-time
+                  replicas:
+                    description: The replica count that the other writer set.
+                    type: integer
+                    maximum: 2147483647
+                    minimum: 0
             type: object
             default:
               observedGeneration: -1
@@ -3104,6 +3113,11 @@ spec:
                     description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
                     type: string
                     format: date-time
+                  replicas:
+                    description: The replica count that the other writer set.
+                    type: integer
+                    maximum: 2147483647
+                    minimum: 0
               currentCPUUtilizationPercentage:
                 description: Only in a HorizontalPodAutoscaler. Ignored.
                 x-kubernetes-preserve-unknown-fields: true

@@ -39,7 +39,13 @@ pub fn profile_definition() -> Value {
 fn finish(mut definition: Value) -> Value {
     normalize(&mut definition);
     for version in definition["spec"]["versions"].as_array_mut().into_iter().flatten() {
-        allow_null(&mut version["schema"]["openAPIV3Schema"]["properties"]["spec"]);
+        let spec = &mut version["schema"]["openAPIV3Schema"]["properties"]["spec"];
+        allow_null(spec);
+        // `v1alpha1` requires this field, but must store a null of `v1beta1`. Otherwise the API server would prune it,
+        // and each apply would raise the generation.
+        if let Some(metrics) = spec["properties"].get_mut("metrics") {
+            metrics["nullable"] = Value::Bool(true);
+        }
     }
     definition
 }

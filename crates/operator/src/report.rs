@@ -88,7 +88,8 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     if matches!(acted.effect(), Effect::Scaled { .. }) && newest.observed_generation != Some(generation) {
         delayed.get_or_insert((generation, context.clock.boot().plus(GENERATION_DELAY)));
     }
-    status::resets::record(&mut autoscaler.status, acted);
+    let is_new_target = newest.target_uid != autoscaler.memory.target_uid;
+    status::resets::record(&mut autoscaler.status, acted, is_new_target);
     let next = status::after(autoscaler, newest, acted, acted.at());
     // A membership check may already have stored the conditions, and a new summary alone would not be written.
     let is_blocked =

@@ -145,7 +145,16 @@ async fn apply(
 ) -> Result<String, CallError> {
     let mut whole = stored.whole(next);
     whole.operator_lease = Some(context.settings.lease.clone());
-    match patch(context, snapshot, stored, json!(whole)).await {
+    let mut result = patch(context, snapshot, stored, json!(whole)).await;
+    // The previous release's CRD lacks only this field, and must keep the others.
+    if whole.replicas_reset.take().is_some()
+        && result
+            .as_ref()
+            .is_err_and(|error| OutdatedCrd::from_error(next, error).is_some())
+    {
+        result = patch(context, snapshot, stored, json!(whole)).await;
+    }
+    match result {
         // Scaling works without these fields, so a CRD that lacks only them must not stop the autoscaler.
         Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
             if stored.record_error_if_new(CRD_IS_OUTDATED) {

@@ -165,6 +165,6 @@ reasons! {
         "The profile has no requests that move clients. Members still leave and join.",
         "Add `spec.rebalance` to the MembershipProfile, or remove it from the autoscaler.";
     REPEATED_RESETS = "RepeatedResets", ReplicasKept, False,
-        "A deployment tool has reset the replica count twice within a day, or another writer twice within ten minutes. The operator corrects each reset. The condition ends once the next reset is 15 minutes overdue.",
-        "Remove `replicas` from the tool that the message names, as docs/guide/gitops.md shows.";
+        "A deployment tool has reset the replicas to the same count twice within a day, or another writer has undone two changes within ten minutes. The operator corrects each reset. The condition ends once the next reset is 15 minutes overdue.",
+        "Remove `replicas` from the tool that the message names, as docs/guide/gitops.md shows. To end the condition at once, then pause the autoscaler briefly.";
 }

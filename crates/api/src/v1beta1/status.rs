@@ -49,6 +49,10 @@ pub struct ReplicasReset {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub last_time: Option<Time>,
+    /// The replica count that the other writer set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = i32::MAX))]
+    pub replicas: Option<i32>,
     /// If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]

@@ -93,9 +93,16 @@ async fn bare_lists_of_metrics_and_days_get_their_defaults() {
     object["spec"]["timeZone"] = json!("UTC");
     object["spec"]["schedules"] =
         json!([{"name": "day", "from": "08:00", "until": "18:00", "minReplicas": 2, "days": null, "except": null}]);
-    let spec = Spec::parse(&apply(&object).await.unwrap()).spec.unwrap();
+    apply(&object).await.unwrap();
+    let again = apply(&object).await.unwrap();
+    assert_eq!(again.metadata.generation, Some(1));
+    let spec = Spec::parse(&again).spec.unwrap();
     assert_eq!(spec.named_metrics()[0].0, "cpu");
     assert!(spec.schedules[0].days.is_empty());
+
+    let older = in_env(autoscaler_with("metrics", Value::Null), &env, "v1alpha1");
+    let error = apply(&older).await.unwrap_err();
+    assert!(error.contains("needs a metric"), "{error}");
 }
 
 #[tokio::test]

@@ -154,11 +154,11 @@ fn find<'a>(schema: &'a Value, field: &str) -> Result<&'a Value> {
         .with_context(|| format!("there is no field {field}"))
 }
 
-/// Returns the schema without its description and default. Objects with equal shapes are the same type.
+/// Returns the schema without what only describes its field. Objects with equal shapes are the same type.
 fn shape(object: &Value) -> Value {
     let mut shape = object.clone();
     if let Some(keys) = shape.as_object_mut() {
-        keys.retain(|key, _| key != "description" && key != "default");
+        keys.retain(|key, _| !["description", "default", "nullable"].contains(&key.as_str()));
     }
     shape
 }

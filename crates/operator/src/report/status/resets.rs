@@ -3,7 +3,7 @@
 use autoscaler_api::conditions::feature::{FeatureCondition, REPEATED_RESETS};
 use autoscaler_api::v1beta1::ReplicasReset;
 use autoscaler_api::{MetricAutoscalerStatus, Mode};
-use autoscaler_core::explain;
+use autoscaler_core::{Replicas, explain};
 use jiff::{SignedDuration, Timestamp};
 
 use super::time;
@@ -35,25 +35,38 @@ pub(crate) fn warning(decided: &Decided) -> Option<String> {
     describe(decided)
 }
 
-/// Records a reset in `status.replicasReset`. Clears that field while the autoscaler is not active.
-pub(crate) fn record(stored: &mut StoredStatus, acted: &Acted) {
-    if stored.mode != Some(Mode::Active) {
+/// Records a reset in `status.replicasReset`. Clears that field once no reset can repeat it, and while the autoscaler is
+/// not active.
+pub(crate) fn record(stored: &mut StoredStatus, acted: &Acted, is_new_target: bool) {
+    let now = acted.at();
+    let last_time = stored.replicas_reset.as_ref().and_then(|it| it.last_time.as_ref());
+    let is_old = last_time.is_none_or(|last| now.duration_since(last.0) > LONGEST_PERIOD + MARGIN);
+    if is_old || is_new_target || stored.mode != Some(Mode::Active) {
         stored.replicas_reset = None;
     }
     if let Some(decided) = acted.decided()
         && describe(decided).is_some()
     {
-        let is_reverted_again = decided.decision.history.changes.is_reverted_again(acted.at());
-        let next = after_reset(stored.replicas_reset.as_deref(), is_reverted_again, acted.at());
+        let decision = &decided.decision;
+        let is_reverted_again = decision.history.changes.is_reverted_again(now);
+        let next = after_reset(
+            stored.replicas_reset.as_deref(),
+            decision.current,
+            is_reverted_again,
+            now,
+        );
         stored.replicas_reset = Some(Box::new(next));
     }
 }
 
-fn after_reset(last: Option<&ReplicasReset>, is_reverted_again: bool, now: Timestamp) -> ReplicasReset {
-    let last_time = last.and_then(|last| last.last_time.as_ref());
+fn after_reset(last: Option<&ReplicasReset>, to: Replicas, is_reverted_again: bool, now: Timestamp) -> ReplicasReset {
     let mut reset = ReplicasReset::default();
     reset.last_time = Some(time(now));
-    reset.repeated_until = match last_time.map(|last| now.duration_since(last.0)) {
+    reset.replicas = Some(to.as_i32());
+    // A tool returns to the count in its manifest, but a user who edits the workload chooses a new one.
+    let same = last.filter(|last| last.replicas == reset.replicas);
+    let period = same.and_then(|last| Some(now.duration_since(last.last_time.as_ref()?.0)));
+    reset.repeated_until = match period {
         Some(period) if period <= LONGEST_PERIOD => Some(time(now + period.max(SignedDuration::ZERO) + MARGIN)),
         _ if is_reverted_again => Some(time(now + MARGIN)),
         _ => None,
@@ -65,21 +78,17 @@ fn after_reset(last: Option<&ReplicasReset>, is_reverted_again: bool, now: Times
 pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let reset = autoscaler.status.replicas_reset.as_deref();
     let until = reset.and_then(|reset| reset.repeated_until.as_ref());
-    let generation = Some(autoscaler.snapshot.generation);
-    if until.is_none_or(|until| until.0 <= now) {
-        FeatureCondition::ReplicasKept.set(&mut status.conditions, None, generation, now);
-    } else if let Some(reset) = acted.decided().and_then(describe) {
-        let message = format!(
-            "the replica count keeps being reset; at {}, {reset}",
-            explain::time(now)
-        );
-        FeatureCondition::ReplicasKept.set(
-            &mut status.conditions,
-            Some((REPEATED_RESETS, message)),
-            generation,
-            now,
-        );
+    let mut verdict = None;
+    if until.is_some_and(|until| until.0 > now) {
+        // Between resets, the condition keeps its message.
+        let Some(why) = acted.decided().and_then(describe) else {
+            return;
+        };
+        let message = format!("the replica count keeps being reset; at {}, {why}", explain::time(now));
+        verdict = Some((REPEATED_RESETS, message));
     }
+    let generation = Some(autoscaler.snapshot.generation);
+    FeatureCondition::ReplicasKept.set(&mut status.conditions, verdict, generation, now);
 }
 
 #[cfg(test)]
@@ -89,19 +98,22 @@ mod tests {
     use super::*;
 
     #[rstest]
-    #[case::first_reset(None, false, None)]
-    #[case::second_reversal_by_hand(None, true, Some(15))]
-    #[case::every_two_minutes(Some(2), false, Some(17))]
-    #[case::every_hour(Some(60), false, Some(75))]
-    #[case::after_two_days(Some(2_880), false, None)]
+    #[case::first_reset(None, 2, false, None)]
+    #[case::second_reversal_by_hand(None, 2, true, Some(15))]
+    #[case::every_two_minutes(Some(2), 2, false, Some(17))]
+    #[case::every_hour(Some(60), 2, false, Some(75))]
+    #[case::edit_to_another_count(Some(60), 3, false, None)]
+    #[case::after_two_days(Some(2_880), 2, false, None)]
     fn r22_repeated_resets_are_reported_until_the_next_one_is_overdue(
-        #[case] minutes_since_last: Option<i64>,
+        #[case] minutes_since_reset_to_two: Option<i64>,
+        #[case] to: u32,
         #[case] is_reverted_again: bool,
         #[case] reported_minutes: Option<i64>,
     ) {
         let now: Timestamp = "2027-01-01T00:00:00Z".parse().unwrap();
-        let last = minutes_since_last.map(|minutes| after_reset(None, false, now - SignedDuration::from_mins(minutes)));
-        let until = after_reset(last.as_ref(), is_reverted_again, now).repeated_until;
+        let earlier = minutes_since_reset_to_two.map(|minutes| now - SignedDuration::from_mins(minutes));
+        let last = earlier.map(|at| after_reset(None, Replicas::new(2), false, at));
+        let until = after_reset(last.as_ref(), Replicas::new(to), is_reverted_again, now).repeated_until;
         assert_eq!(
             until.map(|until| until.0.duration_since(now).as_mins()),
             reported_minutes
