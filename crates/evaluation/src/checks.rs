@@ -4,4 +4,3 @@
 pub(crate) mod asleep;
 pub(crate) mod before_change;
 pub(crate) mod empty_rates;
-pub(crate) mod empty_results;

@@ -4,9 +4,9 @@ use autoscaler_core::removal::RemovalInput;
 use autoscaler_core::{Decision, Details, Fight, History, Inputs, Reading};
 use autoscaler_promql::Measured;
 
-use crate::checks::{asleep, before_change, empty_rates, empty_results};
+use crate::checks::{asleep, before_change, empty_rates};
 use crate::host::{Host, Source};
-use crate::results::{Decided, Results};
+use crate::results::{Results, Tentative};
 use crate::spec::{CompiledSpec, QueryMetric};
 use crate::target::Target;
 use crate::{latency, read};
@@ -21,7 +21,7 @@ pub struct Evaluation<'a>(Results<'a>);
 pub struct Outcome {
     /// The decision to carry out.
     pub decision: Decision,
-    /// See [`Decided::free`].
+    /// See [`Tentative::free`].
     pub free: Option<Box<Decision>>,
     /// The fight with another writer that reverts the operator's changes (R22).
     pub fight: Option<Fight>,
@@ -29,40 +29,36 @@ pub struct Outcome {
     pub details: Details,
     /// The reading of the `maxReplicasFrom` query, if the spec has one.
     pub cap_reading: Option<Reading>,
-    /// The metrics that add up queues of the target's pods, as of the last probes.
-    pub own_queues: Vec<String>,
 }
 
 impl<'a> Evaluation<'a> {
     /// Reads every metric, and the query of `maxReplicasFrom`.
     pub async fn read(spec: &'a CompiledSpec, target: Target, host: &mut impl Host) -> Option<Self> {
-        let mut results = read::read_all(spec, target, host).await?;
-        results.findings.guesses = empty_results::guess_reasons(&results, host.state().1);
-        Some(Self(results))
+        read::read_all(spec, target, host).await.map(Self)
     }
 
     /// Decides, runs the data checks that this decision needs, and decides again on their results.
     ///
     /// A steady target needs checks only for a new empty or default result, or while its samples are late.
-    pub async fn decide(&mut self, host: &mut impl Host) -> Option<Decided> {
+    pub async fn decide(&mut self, host: &mut impl Host) -> Option<Tentative> {
         let results = &mut self.0;
         asleep::check(results, host).await?;
         latency::read_recent(results, host).await?;
-        let mut decided = results.decide(host);
-        if empty_rates::check(results, &decided, host).await? {
-            decided = results.decide(host);
+        let mut tentative = results.decide(host);
+        if empty_rates::check(results, &tentative, host).await? {
+            tentative = results.decide(host);
         }
-        if decided.needs_probe() {
-            Box::pin(before_change::check(results, &decided.decision, host)).await?;
-            decided = results.decide(host);
+        if tentative.needs_probe() {
+            Box::pin(before_change::check(results, &tentative.decision, host)).await?;
+            tentative = results.decide(host);
         }
-        Some(decided)
+        Some(tentative)
     }
 
     /// Limits the decision if another writer keeps reverting the operator's changes, and stores its history.
-    pub fn finish(self, Decided { mut decision, free }: Decided, host: &mut impl Host) -> Outcome {
+    pub fn finish(self, Tentative { mut decision, free }: Tentative, host: &mut impl Host) -> Outcome {
         let fight = decision.limit_in_fight(&self.0.spec.policy);
-        let (history, memory) = host.state();
+        let (history, _) = host.state();
         *history = decision.history.clone();
         Outcome {
             decision,
@@ -70,7 +66,6 @@ impl<'a> Evaluation<'a> {
             fight,
             details: self.0.details,
             cap_reading: self.0.cap,
-            own_queues: memory.own_queues.clone(),
         }
     }
 
@@ -86,7 +81,7 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Decides again, now with the pods that a scale-down could remove (R34).
-    pub fn decide_with_pods(&mut self, pods: RemovalInput, host: &mut impl Host) -> Decided {
+    pub fn decide_with_pods(&mut self, pods: RemovalInput, host: &mut impl Host) -> Tentative {
         self.0.details.busy_pods = Some(pods);
         self.0.decide(host)
     }

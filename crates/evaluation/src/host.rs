@@ -23,8 +23,10 @@ pub trait Host {
     /// Returns the source for one step. All requests to it share one deadline.
     fn source(&self) -> Self::Source;
 
-    /// Waits for the answers of a step, and updates `target` if the host has scaled it meanwhile. Returns `None` to
-    /// abandon the evaluation. The future is boxed, so that an evaluation does not reserve the memory of every step.
+    /// Waits for the answers of a step, or returns `None` to abandon the evaluation. Then updates `target`: its replicas
+    /// and time if the host has scaled it meanwhile, and `leaver` and `has_member_goal`.
+    ///
+    /// The future is boxed, so that an evaluation does not reserve the memory of every step.
     async fn wait<T>(&mut self, target: &mut Target, answers: Pin<Box<impl Future<Output = T>>>) -> Option<T>;
 
     /// Returns the state that one evaluation passes to the next.

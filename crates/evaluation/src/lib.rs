@@ -19,5 +19,5 @@ mod target;
 pub use evaluation::{Evaluation, Outcome};
 pub use host::{Host, Source};
 pub use memory::Memory;
-pub use results::Decided;
+pub use results::Tentative;
 pub use target::Target;

@@ -17,7 +17,7 @@ pub struct Memory {
     /// The state of each metric that is a latency, by name (R40).
     pub(crate) latencies: BTreeMap<String, LatencyState>,
     /// The metrics that add up queues of the target's pods, as of the last probes.
-    pub(crate) own_queues: Vec<String>,
+    pub own_queues: Vec<String>,
     /// The queries of the spec that have returned a value.
     pub(crate) had_value: Vec<Arc<str>>,
     /// The query results whose rates had enough samples at their last check (R41).

@@ -3,12 +3,16 @@
 use std::borrow::Cow;
 
 use autoscaler_core::cap::Cap;
-use autoscaler_core::{Details, Failure, FailureClass, Finding, History, Quantity, Reading, Replicas, TargetKind};
+use autoscaler_core::{
+    Cause, Details, Failure, FailureClass, Finding, History, Quantity, Reading, Replicas, TargetKind, WhenMissing,
+};
 use autoscaler_promql::{Measured, ProbeContext};
 use futures::future::{join, join_all};
+use jiff::{SignedDuration, Timestamp};
 
 use crate::findings::Findings;
 use crate::host::{Host, Source};
+use crate::memory::Memory;
 use crate::results::{MetricResult, Results};
 use crate::spec::{ApiMetric, CompiledMetric, CompiledSpec, QueryMetric};
 use crate::target::Target;
@@ -23,7 +27,7 @@ pub(crate) async fn read_all<'a>(
     let (history, memory) = host.state();
     let mut reads = Vec::new();
     for metric in spec.metrics.iter() {
-        reads.push(read(&source, Request::new(metric, &target, history)));
+        reads.push(read(&source, Request::new(metric, &target, history), target.now));
     }
     let cap = spec.cap.as_deref().map(|cap| (cap, target.probe_context(cap, history)));
     let (last_cap, replicas) = (memory.cap, target.observation.replicas);
@@ -48,7 +52,7 @@ pub(crate) async fn read_all<'a>(
         details: Details::default(),
     };
     for (metric, (mut result, is_infinite)) in spec.metrics.iter().zip(answers) {
-        if let MetricResult::Query(checked) = &mut result {
+        if let MetricResult::Query(checked, _) = &mut result {
             let causes = checked.causes.drain(..);
             let findings = causes.map(|cause| Finding::new(metric.name(), cause));
             results.findings.of_queries.extend(findings);
@@ -62,13 +66,14 @@ pub(crate) async fn read_all<'a>(
     let with_constant = spec.queries().filter(|metric| metric.has_constant());
     results.details.with_constant = with_constant.map(|metric| metric.name.clone()).collect();
     results.details.would_wake = spec.is_trusted_to_wake.then_some(true);
+    results.findings.guesses = guess_reasons(&results, host.state().1);
     Some(results)
 }
 
 /// The way to get the result of one metric.
 enum Request<'a> {
     Query(&'a QueryMetric, Cow<'a, ProbeContext>),
-    Api(&'a ApiMetric, jiff::SignedDuration),
+    Api(&'a ApiMetric, SignedDuration),
     /// The reading is known without a request.
     None(Reading),
 }
@@ -99,11 +104,11 @@ impl<'a> Request<'a> {
 }
 
 /// Returns the result of a metric, and whether it is +Inf.
-async fn read(source: &impl Source, request: Request<'_>) -> (MetricResult, bool) {
+async fn read(source: &impl Source, request: Request<'_>, now: Timestamp) -> (MetricResult, bool) {
     match request {
         Request::Query(query, context) => {
             let measured = source.measure(query, &context).await;
-            (MetricResult::Query(measured.checked), measured.is_infinite)
+            (MetricResult::Query(measured.checked, now), measured.is_infinite)
         }
         Request::Api(api, max_sample_age) => {
             let (reading, samples) = source.read_api(api, max_sample_age).await;
@@ -147,4 +152,29 @@ fn add_requests(results: &mut Results<'_>, source: &impl Source) {
             }
         }
     }
+}
+
+/// Returns a finding for each empty query result that a mistake in the query does not explain. Records which queries
+/// have returned a value.
+fn guess_reasons(results: &Results<'_>, memory: &mut Memory) -> Vec<Finding> {
+    let had_value = &mut memory.had_value;
+    had_value.retain(|text| results.spec.queries().any(|metric| metric.query.text() == &**text));
+    let observed = &results.target.observation;
+    let is_starting = observed.replicas > Replicas::ZERO && observed.ready == Some(Replicas::ZERO);
+    let mut guesses = Vec::new();
+    for (_, metric, reading) in results.queries().filter(|(_, metric, _)| metric.may_wake()) {
+        let text = metric.query.shared_text();
+        let holds = metric.checks.when_missing.unwrap_or_default() == WhenMissing::Hold;
+        match reading {
+            Reading::Missing { .. } if holds && had_value.contains(&text) => {
+                guesses.push(Finding::new(&metric.name, Cause::SeriesEnded));
+            }
+            Reading::Missing { .. } if holds && is_starting => {
+                guesses.push(Finding::new(&metric.name, Cause::NoReadyPod));
+            }
+            Reading::Fresh { .. } if !had_value.contains(&text) => had_value.push(text),
+            _ => {}
+        }
+    }
+    guesses
 }

@@ -3,6 +3,7 @@
 use autoscaler_core::per_pod::PodSamples;
 use autoscaler_core::{Cause, Decision, Details, Inputs, MetricPolicy, MetricReading, Reading};
 use autoscaler_promql::Checked;
+use jiff::Timestamp;
 
 use crate::findings::Findings;
 use crate::host::Host;
@@ -12,16 +13,16 @@ use crate::target::Target;
 /// The result of one metric.
 #[derive(Debug)]
 pub(crate) enum MetricResult {
-    /// The result of a query. Its causes are in the [`Findings`].
-    Query(Checked),
-    /// The result of a metrics API, or the reason why no query was sent.
+    /// The result of a query, and the time at which it was requested. Its causes are in the [`Findings`].
+    Query(Checked, Timestamp),
+    /// The result of a metrics API, or a reading that takes the place of a query's result.
     Other(Reading, Option<PodSamples>),
 }
 
 impl MetricResult {
     pub(crate) const fn reading(&self) -> &Reading {
         match self {
-            Self::Query(Checked { reading, .. }) | Self::Other(reading, _) => reading,
+            Self::Query(Checked { reading, .. }, _) | Self::Other(reading, _) => reading,
         }
     }
 }
@@ -42,7 +43,7 @@ pub(crate) struct Results<'a> {
 
 /// A decision on what the evaluation knew at that point.
 #[derive(Debug)]
-pub struct Decided {
+pub struct Tentative {
     /// The decision.
     pub decision: Decision,
     /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
@@ -50,7 +51,7 @@ pub struct Decided {
     pub free: Option<Box<Decision>>,
 }
 
-impl Decided {
+impl Tentative {
     /// Returns whether the decision would change the replicas based on readings that have not been probed.
     pub(crate) fn needs_probe(&self) -> bool {
         self.decision.needs_probe || self.free.as_ref().is_some_and(|free| free.needs_probe)
@@ -65,7 +66,7 @@ impl<'a> Results<'a> {
     }
 
     /// Makes a decision. Updates the forecasts and the cap, but not the history.
-    pub(crate) fn decide(&mut self, host: &mut impl Host) -> Decided {
+    pub(crate) fn decide(&mut self, host: &mut impl Host) -> Tentative {
         self.fill_inputs();
         let Self {
             spec, target, details, ..
@@ -86,25 +87,23 @@ impl<'a> Results<'a> {
         let mut free = None;
         if target.has_member_goal {
             let policy = spec.policy.at_any_pace();
-            let mut inputs = inputs;
             inputs.policy = &policy;
             let forecast = |metric: &MetricPolicy, _: &Reading| details.forecasts.get(&metric.name).copied();
             free = Some(Box::new(inputs.decide(&mut details.clone(), forecast)));
         }
-        Decided { decision, free }
+        Tentative { decision, free }
     }
 
     /// Copies the results and findings into the core's types.
     pub(crate) fn fill_inputs(&mut self) {
-        let now = self.target.now;
         let reading = |(metric, result): (&CompiledMetric, &MetricResult)| MetricReading {
             name: metric.name().to_owned(),
             reading: result.reading().clone(),
             pods: match (metric.as_query(), result) {
-                (Some(query), MetricResult::Query(checked)) if metric.is_per_pod() => {
-                    Some(checked.pod_samples(&query.query, now))
+                (Some(query), MetricResult::Query(checked, at)) if metric.is_per_pod() => {
+                    Some(checked.pod_samples(&query.query, *at))
                 }
-                (_, MetricResult::Query(_)) => None,
+                (_, MetricResult::Query(..)) => None,
                 (_, MetricResult::Other(_, samples)) => samples.clone(),
             },
         };

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::v1beta1::{Metric, OwnerCheck, Queue, ReadyPolicy, Spec};
+use autoscaler_api::v1beta1::{OwnerCheck, Queue, ReadyPolicy, Spec};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds};
@@ -76,29 +76,31 @@ pub struct Planning {
     pub has_times: bool,
     /// Whether the spec has a forecast.
     pub has_forecast: bool,
-    /// With `spec.forecast`, each metric that cannot have a forecast, and the reason. A boxed slice, because a `Vec`
-    /// would keep the 1 KB buffer that it is collected from.
-    obstacles: Box<[(String, &'static str)]>,
+    /// With `spec.forecast`, each metric that cannot have a forecast, and the reason.
+    obstacles: Vec<(String, &'static str)>,
 }
 
 impl Planning {
     fn new(spec: &Spec) -> Option<Self> {
         let has_times = spec.time_zone.is_some() || !spec.schedules.is_empty();
         let has_forecast = spec.forecast.is_some();
-        let obstacle =
-            |(name, metric): (String, Metric)| Some((name, metric.forecast_obstacle().filter(|_| has_forecast)?));
-        let of_queue =
-            (has_forecast && spec.queue.is_some()).then(|| (queue::NAME.to_owned(), Queue::FORECAST_OBSTACLE));
-        (has_times || has_forecast).then(|| Self {
+        if !has_times && !has_forecast {
+            return None;
+        }
+        let mut obstacles = Vec::new();
+        if has_forecast {
+            for (name, metric) in spec.named_metrics() {
+                obstacles.extend(metric.forecast_obstacle().map(|why| (name, why)));
+            }
+            if spec.queue.is_some() {
+                obstacles.push((queue::NAME.to_owned(), Queue::FORECAST_OBSTACLE));
+            }
+        }
+        Some(Self {
             calendar: Calendar::new(spec),
             has_times,
             has_forecast,
-            obstacles: spec
-                .named_metrics()
-                .into_iter()
-                .filter_map(obstacle)
-                .chain(of_queue)
-                .collect(),
+            obstacles,
         })
     }
 
@@ -202,10 +204,10 @@ impl CompiledSpec {
 
     /// Returns the source name of each metric's query. The limiting queries use the queue's or the first one.
     pub fn sources(&self) -> impl Iterator<Item = &str> {
-        let own = self
-            .limiting_queries()
-            .next()
-            .filter(|_| self.queries().next().is_none());
+        let own = match self.queries().next() {
+            Some(_) => None,
+            None => self.limiting_queries().next(),
+        };
         self.queries().chain(own).map(|metric| metric.source.as_str())
     }
 
@@ -229,6 +231,6 @@ impl CompiledSpec {
     pub fn is_unfinished(&self) -> bool {
         self.queries()
             .chain(self.limiting_queries())
-            .any(|metric| metric.query.plan().is_err_and(PlanError::is_passing))
+            .any(|metric| metric.query.plan().is_err_and(PlanError::is_transient))
     }
 }

@@ -101,14 +101,11 @@ impl Metric {
 
     /// Returns the query and how its result is used, if the metric has one.
     pub(crate) fn query_use(&self) -> Option<QueryUse<'_>> {
-        let written = self.spec.prometheus.as_ref()?;
-        Some(QueryUse {
-            query: self.query.as_ref()?,
-            target: self.policy.target.map(Target::kind),
-            is_per_pod: written.query.per_pod.is_some(),
-            picks_series: written.series.is_some(),
-            shape: SeriesShape::Unknown,
-        })
+        Some(
+            self.compiled
+                .as_query()?
+                .query_use(self.policy.target.map(Target::kind)),
+        )
     }
 
     /// Returns the selectors of the query. With `series`, they leave out the series of other services.

@@ -88,6 +88,9 @@ pub(crate) async fn act(
     autoscaler: &mut Autoscaler,
     evaluated: Result<Box<Decided>, Blocked>,
 ) -> Acted {
+    // Even after a slow query, the writes may wait for a fifth of the interval in the API request queue.
+    let earliest_deadline = context.clock.boot().plus(autoscaler.interval() / 5);
+    autoscaler.queue_entry.allow_until(earliest_deadline);
     let mut decided = match evaluated {
         Ok(decided) => decided,
         Err(blocked) => return Acted::Blocked(blocked),

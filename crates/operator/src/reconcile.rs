@@ -2,7 +2,6 @@
 //! `take_turn`, which calls `reconcile`.
 
 mod evaluation;
-mod host;
 
 use tokio_util::sync::CancellationToken;
 
@@ -31,8 +30,11 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         let steps = Box::pin(async {
             // 1. Observe the target's replicas. A missing target or an invalid spec blocks the evaluation.
             let observed = Box::pin(observe(context, autoscaler, attempt > 1));
-            match stop.run_until_cancelled(observed).await? {
-                _ if stop.is_cancelled() => None,
+            let observed = stop.run_until_cancelled(observed).await?;
+            if stop.is_cancelled() {
+                return None;
+            }
+            match observed {
                 Err(blocked) => {
                     blocked.record(autoscaler.spec.as_ref().ok(), &mut autoscaler.memory);
                     Some(Err(blocked))
@@ -46,9 +48,6 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
         };
 
         // 3. Act: patch the target's scale subresource. Start again if the target or the spec has changed meanwhile.
-        // Even after a slow query, the patch may wait for a fifth of the interval in the API request queue.
-        let earliest_deadline = context.clock.boot().plus(autoscaler.interval() / 5);
-        autoscaler.queue_entry.allow_until(earliest_deadline);
         let mut acted = act(context, autoscaler, evaluated).await;
         if matches!(acted.effect(), Effect::Superseded) && attempt < ATTEMPTS {
             continue;

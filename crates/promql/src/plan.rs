@@ -139,7 +139,7 @@ impl PlanError {
     }
 
     /// Returns whether the error is transient: caused by the state of this process, not by the query.
-    pub const fn is_passing(&self) -> bool {
+    pub const fn is_transient(&self) -> bool {
         matches!(self, Self::NotPlanned)
     }
 }
@@ -266,7 +266,7 @@ impl PlannedQuery {
     }
 
     /// Returns the plan, or the reason why the query cannot be probed. After a [transient
-    /// error](PlanError::is_passing), the caller must call [`Self::new`] again.
+    /// error](PlanError::is_transient), the caller must call [`Self::new`] again.
     pub fn plan(&self) -> Result<&QueryPlan, &PlanError> {
         self.0.plan.as_ref()
     }

@@ -287,7 +287,7 @@ fn evidence(query: &PlannedQuery) -> Result<Evidence, Reading> {
     match query.plan() {
         Ok(_) => Ok(Evidence::Unprobed),
         Err(error) if error.prevents_sending() => Err(not_sent(FailureClass::BadQuery, error)),
-        Err(error) if error.is_passing() => Err(not_sent(FailureClass::Internal, error)),
+        Err(error) if error.is_transient() => Err(not_sent(FailureClass::Internal, error)),
         Err(_) => Ok(Evidence::Unprobeable),
     }
 }

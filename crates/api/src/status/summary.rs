@@ -114,6 +114,7 @@ pub fn without_members(summary: &str) -> &str {
 ///
 /// The summary can put a heading before a condition's clause, as in "holding at 3: no data". If "no data" is already
 /// printed, only the heading is new.
+#[doc(hidden)]
 pub fn without_repeats<'a>(text: &'a str, printed: &mut Vec<&'a str>) -> Option<String> {
     let mut new = Vec::new();
     for clause in text.split_terminator("; ") {

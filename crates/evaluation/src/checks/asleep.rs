@@ -26,7 +26,7 @@ pub(crate) async fn check(results: &mut Results<'_>, host: &mut impl Host) -> Op
         let probe = Box::pin(source.ended_with_last_pod(metric, asleep_for, names.as_ref()));
         match host.wait(&mut results.target, probe).await? {
             Ok(Some(cause)) => {
-                results.metrics[index] = MetricResult::Query(Reading::Missing { source_proven: false }.into());
+                results.metrics[index] = MetricResult::Other(Reading::Missing { source_proven: false }, None);
                 results.findings.of_checks.push(Finding::new(&metric.name, cause));
             }
             Ok(None) if asleep_for >= ENDS_WITHIN => {

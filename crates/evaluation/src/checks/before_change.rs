@@ -14,7 +14,7 @@ pub(crate) async fn check(results: &mut Results<'_>, decision: &Decision, host: 
     let mut probes = Vec::new();
     for (index, metric, reading) in results.queries() {
         if reading.is_unprobed()
-            && let MetricResult::Query(measured) = &results.metrics[index]
+            && let MetricResult::Query(measured, _) = &results.metrics[index]
         {
             let context = results.target.probe_context(metric, &decision.history);
             let causes_scale_down = causes_scale_down(metric, decision, spec.policy.bounds.min());
@@ -22,22 +22,26 @@ pub(crate) async fn check(results: &mut Results<'_>, decision: &Decision, host: 
             probes.push(async move { (index, probe.await) });
         }
     }
+    let began = results.target.now;
     let names = results.target.name_pattern.clone();
     let answers = join(join_all(probes), would_wake(source, spec, decision, names.as_ref()));
-    let (probed, (would_wake, mut findings)) = host.wait(&mut results.target, Box::pin(answers)).await?;
+    let (probed, (would_wake, mut wake_findings)) = host.wait(&mut results.target, Box::pin(answers)).await?;
 
-    let (mut found, mut own_queues) = (Vec::new(), Vec::new());
+    let (mut probe_findings, mut own_queues) = (Vec::new(), Vec::new());
     for (index, mut checked) in probed {
         let name = spec.metrics[index].name();
-        found.extend(checked.causes.drain(..).map(|cause| Finding::new(name, cause)));
+        probe_findings.extend(checked.causes.drain(..).map(|cause| Finding::new(name, cause)));
         if checked.sums_own_queues {
             own_queues.push(name.to_owned());
         }
-        results.metrics[index] = MetricResult::Query(checked);
+        results.metrics[index] = MetricResult::Query(checked, began);
     }
     // Both checks can find that a query has had no series.
-    findings.retain(|finding| !found.contains(finding));
-    results.findings.of_checks.extend(findings.into_iter().chain(found));
+    wake_findings.retain(|finding| !probe_findings.contains(finding));
+    results
+        .findings
+        .of_checks
+        .extend(wake_findings.into_iter().chain(probe_findings));
     results.details.would_wake = results.details.would_wake.or(would_wake);
     host.state().1.own_queues = own_queues;
     Some(())
@@ -86,9 +90,13 @@ async fn would_wake(
     let totals: Vec<_> = spec.queries().filter(|it| it.may_wake()).collect();
     let outcomes = join_all(totals.iter().map(|metric| source.would_wake(metric, names))).await;
     let would_wake = outcomes.iter().any(Result::is_ok);
-    let findings = totals.iter().zip(outcomes).filter_map(|(metric, outcome)| {
-        let cause = if would_wake { outcome.ok()? } else { outcome.err() };
-        Some(Finding::new(&metric.name, cause?))
-    });
-    (Some(would_wake), findings.collect())
+    let mut findings = Vec::new();
+    for (metric, outcome) in totals.iter().zip(outcomes) {
+        match outcome {
+            Ok(Some(warning)) => findings.push(Finding::new(&metric.name, warning)),
+            Err(obstacle) if !would_wake => findings.push(Finding::new(&metric.name, obstacle)),
+            Ok(None) | Err(_) => {}
+        }
+    }
+    (Some(would_wake), findings)
 }

@@ -9,19 +9,19 @@ use futures::future::join_all;
 
 use crate::host::{Host, Source};
 use crate::memory::{Memory, ResultKind};
-use crate::results::{Decided, Results};
+use crate::results::{Results, Tentative};
 use crate::spec::QueryMetric;
 
 /// Probes the rates that are due. Returns whether there were any.
-pub(crate) async fn check(results: &mut Results<'_>, decided: &Decided, host: &mut impl Host) -> Option<bool> {
-    let due = find_due(results, decided, host.state().1);
+pub(crate) async fn check(results: &mut Results<'_>, tentative: &Tentative, host: &mut impl Host) -> Option<bool> {
+    let due = find_due(results, tentative, host.state().1);
     if due.is_empty() {
         return Some(false);
     }
     let source = &host.source();
     let mut probes = Vec::new();
     for &(metric, _) in &due {
-        let context = results.target.probe_context(metric, &decided.decision.history);
+        let context = results.target.probe_context(metric, &tentative.decision.history);
         probes.push(async move { source.check_rates(metric, &context).await });
     }
     let answers = host.wait(&mut results.target, Box::pin(join_all(probes))).await?;
@@ -60,9 +60,13 @@ pub(crate) async fn check(results: &mut Results<'_>, decided: &Decided, host: &m
 }
 
 /// Returns the queries to check. Keeps in `memory` only the results that need no new check.
-fn find_due<'a>(results: &Results<'a>, decided: &Decided, memory: &mut Memory) -> Vec<(&'a QueryMetric, ResultKind)> {
-    let decision = &decided.decision;
-    let may_change = decided.needs_probe() || decision.change().is_some();
+fn find_due<'a>(
+    results: &Results<'a>,
+    tentative: &Tentative,
+    memory: &mut Memory,
+) -> Vec<(&'a QueryMetric, ResultKind)> {
+    let decision = &tentative.decision;
+    let may_change = tentative.needs_probe() || decision.change().is_some();
     let is_scaling_up = may_change && decision.merged().is_some_and(|(_, wanted)| wanted > decision.current);
     let matters = may_change || decision.metrics().any(|step| step.blocks_since().is_some());
 
@@ -94,7 +98,7 @@ fn find_due<'a>(results: &Results<'a>, decided: &Decided, memory: &mut Memory) -
         let lacks_pods = step.and_then(|step| step.pods).is_some_and(|pods| pods.missing > 0);
         if is_empty(reading) {
             add(metric, reading, matters);
-        } else if lacks_pods || metric.has_constant() && reading.is_unprobed() && !decided.needs_probe() {
+        } else if lacks_pods || metric.has_constant() && reading.is_unprobed() && !tentative.needs_probe() {
             add(metric, reading, false);
         }
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use autoscaler_api::v1beta1::Spec;
-use autoscaler_core::{Policy, SelectPolicy, Target};
+use autoscaler_core::{Policy, SelectPolicy, Target, TargetKind};
 use autoscaler_promql::mistakes::{
     LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, SeriesShape, advised_range, ignored_rules,
 };
 
-use super::{CompiledMetric, CompiledSpec};
+use super::{CompiledMetric, CompiledSpec, QueryMetric};
 
 impl CompiledSpec {
     /// Adds a warning for each metric of `spec` that has a mistake. `lint_ignore` lists the silenced rules.
@@ -42,6 +42,19 @@ impl CompiledSpec {
     }
 }
 
+impl QueryMetric {
+    /// Returns the query and how its result is used. `target` is the type of its target value, if it has one.
+    pub fn query_use(&self, target: Option<TargetKind>) -> QueryUse<'_> {
+        QueryUse {
+            query: &self.query,
+            target,
+            is_per_pod: self.checks.per_pod.is_some(),
+            picks_series: self.query.pick().is_some(),
+            shape: SeriesShape::Unknown,
+        }
+    }
+}
+
 impl CompiledMetric {
     /// Returns the mistake if this metric rises during a leave, and so would abort it (M5).
     pub fn aborts_leave(&self, spec: &Spec, policy: &Policy) -> Option<QueryMistake> {
@@ -62,13 +75,7 @@ fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &
     let target = own.and_then(|it| it.target).map(Target::kind);
     let mut candidates = match metric {
         CompiledMetric::Query(metric) => {
-            let used = QueryUse {
-                query: &metric.query,
-                target,
-                is_per_pod: metric.checks.per_pod.is_some(),
-                picks_series: metric.query.pick().is_some(),
-                shape: SeriesShape::Unknown,
-            };
+            let used = metric.query_use(target);
             let range = advised_range(None, metric.checks.interval);
             vec![used.raw_counter(None, range), used.wrong_target()]
         }

@@ -57,7 +57,7 @@ pub(super) fn lost_checks(metric: &Metric) -> Option<Mistake> {
     let error = query.plan().err()?;
     // A query without selectors has no data to lose.
     let is_harmless = !metric.spec.is_checked() || *error == PlanError::NoSeries;
-    if is_harmless || error.is_passing() || error.prevents_sending() || !query.is_balanced() {
+    if is_harmless || error.is_transient() || error.prevents_sending() || !query.is_balanced() {
         return None;
     }
     let message = format!(

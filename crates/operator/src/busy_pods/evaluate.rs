@@ -39,6 +39,7 @@ pub(crate) async fn find_busy_pods(
     evaluation: &Evaluation<'_>,
     decision: &Decision,
 ) -> Pods {
+    let target = evaluation.target();
     let mut result = PodValues::default();
     if needs_query(autoscaler, seen, decision) {
         result = read_values(context, seen, spec, evaluation, &autoscaler.memory.history).await;
@@ -48,7 +49,7 @@ pub(crate) async fn find_busy_pods(
         });
     }
     // Read the pods after the query, so that a mark that has changed meanwhile is noticed.
-    let (mut input, owned) = observe_pods(context, autoscaler, seen).await;
+    let (mut input, owned) = observe_pods(context, autoscaler, seen, target.observation.replicas).await;
     if let Some(values) = result.values {
         for pod in input.pods.iter_mut().flatten() {
             pod.activity = Activity::new(values.get(&pod.name).copied(), pod.stage);
@@ -60,7 +61,7 @@ pub(crate) async fn find_busy_pods(
         // The time that a dry run has waited does not count.
         busy_pods.waiting_since = None;
     }
-    busy_pods.add_marks_and_wait(&mut input, seen.now);
+    busy_pods.add_marks_and_wait(&mut input, target.now);
     (input, owned)
 }
 
@@ -73,13 +74,12 @@ fn needs_query(autoscaler: &Autoscaler, seen: &Seen, decision: &Decision) -> boo
 }
 
 /// Reads the pods from the watch, and updates the state of the marks and of the step in progress.
-async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &Seen) -> Pods {
+async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &Seen, replicas: Replicas) -> Pods {
     let pods = match (&seen.pods, &mut autoscaler.pods) {
         (Ok(_), Some(watch)) => context.pods.candidates(watch, &seen.target).await.ok(),
         _ => None,
     };
     // If the watch lacks a pod that the target reports as Ready, that pod could be busy.
-    let replicas = seen.target.replicas.unwrap_or_default();
     let ready = seen.target.ready.unwrap_or_default().min(replicas);
     let Some(pods) = pods.filter(|pods| pods.candidates.len() >= ready.get() as usize) else {
         return Pods::default();

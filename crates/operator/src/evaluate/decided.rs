@@ -2,14 +2,9 @@
 
 use std::collections::HashMap;
 
-use autoscaler_api::Mode;
-use autoscaler_api::conditions::reason;
-use autoscaler_core::{Decision, Details, Fight, Reading, explain};
+use autoscaler_core::{Decision, Details, Fight, Reading};
 
-use super::blocked::Blocked;
-use super::observe::contended_with_members;
 use super::seen::Seen;
-use crate::autoscaler::memory::Memory;
 use crate::forecasts::Unavailable;
 use crate::workload::pods::OwnedPod;
 
@@ -27,34 +22,10 @@ pub(crate) struct Decided {
     pub details: Details,
     /// The reading of the `maxReplicasFrom` query, if the spec has one.
     pub cap_reading: Option<Reading>,
-    /// The metrics that add up queues of the target's pods, as of the last probes.
-    pub own_queues: Vec<String>,
     /// The metrics that could have a forecast but have none, with the reason.
     pub missing_forecasts: Vec<(String, Unavailable)>,
     /// With `spec.busyPods`, the pods that the operator may mark.
     pub owned_pods: HashMap<String, OwnedPod>,
     /// The observation that preceded the queries.
     pub seen: Box<Seen>,
-}
-
-/// Returns the fight with another writer that reverts the operator's changes, and a message that names that writer. With
-/// `spec.membership`, such a writer blocks the decision instead (R22).
-pub(crate) fn check_fight(
-    fight: Option<Fight>,
-    seen: &Seen,
-    has_members: bool,
-    memory: &mut Memory,
-) -> Result<Option<(Fight, String)>, Blocked> {
-    if has_members
-        && seen.mode == Mode::Active
-        && let Some(message) = contended_with_members(memory, &seen.spec.policy, &seen.target, seen.now)
-    {
-        memory.history.acting = false;
-        return Err(Blocked::new(reason::CONTENDED, message, seen.now).with_target(&seen.target));
-    }
-    // Keep the name between a tool's late resets.
-    if fight.is_none() && memory.history.changes.contention(seen.now).is_none() {
-        memory.reverter = None;
-    }
-    Ok(fight.map(|fight| (fight, explain::fight(fight, memory.note_reverter(&seen.target)))))
 }

@@ -28,7 +28,7 @@ use crate::workload::pods::{PodsError, TargetPod, TargetPods};
 use crate::workload::scale_target::{TargetError, TargetView, last_progress, with_default_deadline};
 use crate::workload::shortage::{self, Subject};
 
-pub(super) use sole_writer::contended_with_members;
+pub(crate) use sole_writer::contended_with_members;
 use sole_writer::{sole_writer, tool_ownership};
 
 /// The parts of the autoscaler that an observation only reads.

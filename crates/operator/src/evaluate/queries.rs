@@ -63,10 +63,14 @@ impl Source for Queries<'_> {
     }
 
     async fn check_rates(&self, metric: &QueryMetric, context: &ProbeContext) -> Option<Cause> {
-        let prometheus = self.seen.sources.client(&metric.source).ok()?;
-        let found = prometheus
-            .check_rates(&metric.query, context, self.timeout.deadline)
-            .await;
+        let found = match self.seen.sources.client(&metric.source) {
+            Ok(prometheus) => {
+                prometheus
+                    .check_rates(&metric.query, context, self.timeout.deadline)
+                    .await
+            }
+            Err(failure) => Err(failure),
+        };
         let mut found = found.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure)));
         self.timeout.explain_probes(found.as_mut_slice());
         found

@@ -1,21 +1,27 @@
 //! Runs [`Evaluation`] on an observed target, with the steps that only the operator has.
 
 use std::collections::HashMap;
+use std::pin::Pin;
 
+use autoscaler_api::Mode;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::explain;
-use autoscaler_evaluation::Evaluation;
+use autoscaler_core::forecast::Forecast;
+use autoscaler_core::{Fight, History, MetricPolicy, Reading, explain};
+use autoscaler_evaluation::{Evaluation, Host, Memory, Target};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::host::OperatorHost;
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::evaluate::find_busy_pods;
 use crate::context::Context;
 use crate::evaluate::blocked::Blocked;
-use crate::evaluate::decided::{Decided, check_fight};
+use crate::evaluate::decided::Decided;
+use crate::evaluate::observe::contended_with_members;
+use crate::evaluate::queries::Queries;
+use crate::evaluate::query_deadline::QueryDeadline;
 use crate::evaluate::seen::Seen;
-use crate::forecasts::Request;
+use crate::forecasts::{Request, Unavailable};
+use crate::membership::reconcile::poll_members_while;
 
 /// Reads the metrics and decides on a replica count, without changing it. Returns `None` if leadership ends first, which
 /// cancels `stop`.
@@ -49,16 +55,16 @@ pub(super) async fn evaluate(
         host.autoscaler.record_change(change);
     }
 
-    let mut decided = evaluation.decide(&mut host).await?;
+    let mut tentative = evaluation.decide(&mut host).await?;
     let mut owned_pods = HashMap::new();
     if let Some(spec) = &seen.spec.busy_pods {
-        let find = find_busy_pods(context, host.autoscaler, &seen, spec, &evaluation, &decided.decision);
+        let find = find_busy_pods(context, host.autoscaler, &seen, spec, &evaluation, &tentative.decision);
         let (pods, owned) = stop.run_until_cancelled(Box::pin(find)).await?;
-        decided = evaluation.decide_with_pods(pods, &mut host);
+        tentative = evaluation.decide_with_pods(pods, &mut host);
         owned_pods = owned;
     }
     let (replicas, now) = (evaluation.target().observation.replicas, evaluation.target().now);
-    let outcome = evaluation.finish(decided, &mut host);
+    let outcome = evaluation.finish(tentative, &mut host);
     let missing_forecasts = host.missing_forecasts;
 
     // A membership operation may have scaled the target while the queries ran.
@@ -66,20 +72,43 @@ pub(super) async fn evaluate(
         seen.target.replicas = Some(replicas);
     }
     seen.now = now;
-    let fight = check_fight(outcome.fight, &seen, autoscaler.has_members(), &mut autoscaler.memory);
-    Some(fight.map(|fight| {
-        Box::new(Decided {
-            decision: outcome.decision,
-            free: outcome.free,
-            fight,
-            details: outcome.details,
-            cap_reading: outcome.cap_reading,
-            own_queues: outcome.own_queues,
-            missing_forecasts,
-            owned_pods,
-            seen,
-        })
-    }))
+    let fight = match check_fight(outcome.fight, &seen, autoscaler) {
+        Ok(fight) => fight,
+        Err(blocked) => return Some(Err(blocked)),
+    };
+    Some(Ok(Box::new(Decided {
+        decision: outcome.decision,
+        free: outcome.free,
+        fight,
+        details: outcome.details,
+        cap_reading: outcome.cap_reading,
+        missing_forecasts,
+        owned_pods,
+        seen,
+    })))
+}
+
+/// Returns the fight with another writer that reverts the operator's changes, and a message that names that writer. With
+/// `spec.membership`, such a writer blocks the decision instead (R22).
+fn check_fight(
+    fight: Option<Fight>,
+    seen: &Seen,
+    autoscaler: &mut Autoscaler,
+) -> Result<Option<(Fight, String)>, Blocked> {
+    let has_members = autoscaler.has_members();
+    let memory = &mut autoscaler.memory;
+    if has_members
+        && seen.mode == Mode::Active
+        && let Some(message) = contended_with_members(memory, &seen.spec.policy, &seen.target, seen.now)
+    {
+        memory.history.acting = false;
+        return Err(Blocked::new(reason::CONTENDED, message, seen.now).with_target(&seen.target));
+    }
+    // Keep the name between a tool's late resets.
+    if fight.is_none() && memory.history.changes.contention(seen.now).is_none() {
+        memory.reverter = None;
+    }
+    Ok(fight.map(|fight| (fight, explain::fight(fight, memory.note_reverter(&seen.target)))))
 }
 
 /// Starts the forecasts' range queries that are due, and collects those that have finished (R33).
@@ -97,4 +126,54 @@ fn fetch_histories(autoscaler: &mut Autoscaler, seen: &Seen, now: Timestamp) {
         })
     });
     autoscaler.forecasts.update(requests, &seen.sources.identities, now);
+}
+
+/// The operator, as the host of one evaluation. It keeps checking the members while a query waits.
+struct OperatorHost<'a> {
+    context: &'a Context,
+    autoscaler: &'a mut Autoscaler,
+    seen: &'a Seen,
+    /// The token that the end of leadership cancels.
+    stop: &'a CancellationToken,
+    /// The metrics that could have had a forecast at the last decision but had none, with the reason.
+    missing_forecasts: Vec<(String, Unavailable)>,
+}
+
+impl<'a> Host for OperatorHost<'a> {
+    type Source = Queries<'a>;
+
+    fn source(&self) -> Queries<'a> {
+        Queries {
+            metrics_api: &self.context.metrics_api,
+            seen: self.seen,
+            timeout: QueryDeadline::begin(self.context, self.seen.spec.interval),
+        }
+    }
+
+    async fn wait<T>(&mut self, target: &mut Target, answers: Pin<Box<impl Future<Output = T>>>) -> Option<T> {
+        let (answers, resized) = poll_members_while(self.context, self.autoscaler, self.stop, answers).await?;
+        // Otherwise the decision would attribute an operation's scale write to another writer.
+        if let Some((replicas, now)) = resized {
+            target.observation.replicas = replicas;
+            target.now = now;
+        }
+        let (membership, name) = (&self.autoscaler.membership, &self.seen.reference.name);
+        target.leaver = membership.leaving().map(|member| format!("{name}-{}", member.ordinal));
+        target.has_member_goal = membership.goal().is_some();
+        Some(answers)
+    }
+
+    fn state(&mut self) -> (&mut History, &mut Memory) {
+        let memory = &mut self.autoscaler.memory;
+        (&mut memory.history, &mut memory.evaluation)
+    }
+
+    fn forecast(&mut self, metric: &MetricPolicy, reading: &Reading, now: Timestamp) -> Option<Forecast> {
+        let forecast = self.autoscaler.forecasts.forecast(metric, reading, now)?;
+        self.missing_forecasts.retain(|(name, _)| *name != metric.name);
+        if let Err(why) = &forecast {
+            self.missing_forecasts.push((metric.name.clone(), why.clone()));
+        }
+        forecast.ok()
+    }
 }

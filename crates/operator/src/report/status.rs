@@ -45,7 +45,7 @@ pub(crate) fn after(
         ),
         Acted::Decided { decided, effect } => (
             decided_status(&autoscaler.memory, stored, decided, effect),
-            summary(decided),
+            summary(decided, &autoscaler.memory),
         ),
     };
     conditions::update(&mut status.conditions, autoscaler, acted, &summary, now);
@@ -157,7 +157,7 @@ fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked) -> MetricA
 }
 
 /// Returns the full explanation of a decision, with the warnings and notes about the spec.
-fn summary(decided: &Decided) -> Summary {
+fn summary(decided: &Decided, memory: &Memory) -> Summary {
     let text = match decided.seen.mode {
         Mode::DryRun => explain::dry_run(&decided.decision),
         Mode::Active | Mode::Paused => explain::summary(&decided.decision),
@@ -166,7 +166,7 @@ fn summary(decided: &Decided) -> Summary {
     let zero = applied_zero(decided);
     let fight = decided.fight.as_ref().map(|(_, message)| message);
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
-    let mut queues = decided.own_queues.iter();
+    let mut queues = memory.evaluation.own_queues.iter();
     let copies = queues.find_map(|metric| explain::copies_of_a_queue(&decided.decision, metric));
     let notes = copies.iter().chain(other_writer).chain(notes);
     Summary::new(flaws.clone(), text, notes.cloned().collect())

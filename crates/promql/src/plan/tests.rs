@@ -420,7 +420,7 @@ fn failure_to_start_the_parser_thread_is_transient() {
     let text = "sum(rate(m[1m]))";
     let error = on_a_thread(MORE_THAN_ANY_MACHINE_HAS, || parse(&MaskedQuery::new(text))).unwrap_err();
     assert_eq!(error, PlanError::NotPlanned);
-    assert!(error.is_passing() && !error.prevents_sending());
+    assert!(error.is_transient() && !error.prevents_sending());
     assert!(PlannedQuery::new(text, None).plan().is_ok());
 }
 

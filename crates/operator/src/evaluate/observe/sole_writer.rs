@@ -158,7 +158,7 @@ fn must_leave_to_tool(input: &Input<'_>, target: &TargetView) -> bool {
 }
 
 /// Returns a message if another writer keeps reverting the replica count of a target with `spec.membership` (R22).
-pub(in crate::evaluate) fn contended_with_members(
+pub(crate) fn contended_with_members(
     memory: &mut Memory,
     policy: &Policy,
     target: &TargetView,

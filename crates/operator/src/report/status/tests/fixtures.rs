@@ -116,7 +116,6 @@ pub(super) fn decided_at<const N: usize>(
         fight: None,
         details: autoscaler_core::Details::default(),
         cap_reading: None,
-        own_queues: Vec::new(),
         missing_forecasts: Vec::new(),
         owned_pods: std::collections::HashMap::new(),
         seen: Box::new(seen),
