@@ -138,6 +138,7 @@ async fn r22_tool_that_resets_the_count_every_hour_is_listed_as_a_problem_until_
             operator.process.terminate(DEADLINE).await.unwrap();
             set_reset("lastTime", 60).await;
             operator = env.operator().await;
+            operator.wait_evaluations(2).await;
         }
     }
     env.wait_condition("web", "ReplicasKept", "False", "RepeatedResets")
