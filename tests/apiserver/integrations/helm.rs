@@ -126,20 +126,7 @@ async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa()
     env.set_load(500.0).await;
     spec["mode"] = json!("Active");
     write("autoscaler.yaml", &env.beta("Deployment", "web", spec));
-    let switch = format!(
-        "rm chart/templates/hpa.yaml; {} 2>&1 || echo exit $?",
-        upgrade.trim_end()
-    );
-    let output = env.shell(&switch).await;
-    if output.contains("exit ") {
-        // The operator scales at once, so Helm can fail before its timeout. `gitops.md` says to repeat the command.
-        assert_mentions(&output, &["resource Deployment/", "not ready. status: InProgress"]);
-        assert!(
-            !output.contains("MetricAutoscaler") && !output.contains("deadline"),
-            "{output}"
-        );
-        env.shell(&upgrade).await;
-    }
+    env.shell(&format!("rm chart/templates/hpa.yaml; {upgrade}")).await;
     assert_eq!(counts_until(&env, "web", 5).await, "3 5");
 
     env.proxy.inject(Fault::HangUp);
