@@ -7,16 +7,33 @@ use autoscaler_testkit::argo_cd::{self, NAMESPACE};
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::process::Process;
 use autoscaler_testkit::wait::eventually_slowly;
+use futures::future::join_all;
 use kube::api::{Api, Patch, PatchParams};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::{Value, json};
 
+use super::on_own_plane;
 use crate::test_env::{DEADLINE, TestEnv};
 
 /// Starts Argo CD with the guide's health check.
 pub(super) async fn start_argo_cd(plane: &ControlPlane) -> [Process; 3] {
     let settings: Value = serde_saphyr::from_str(&marked("argo-cd-health")[0]).unwrap();
     argo_cd::start(plane, &settings).await.unwrap()
+}
+
+/// Runs a test with plain manifests and with a chart, beside one Argo CD.
+pub(super) async fn with_each_source(name: &str, is_server_side: bool, test: impl AsyncFn(TestEnv, Source)) {
+    // All control planes share one Prometheus, so their namespaces need different names.
+    let name = format!("{name}-{}", if is_server_side { "server" } else { "client" });
+    let manifests = on_own_plane(&name).await;
+    let _argo_cd = start_argo_cd(manifests.plane).await;
+    let chart = TestEnv::on(manifests.plane, &format!("{name}-chart")).await;
+    join_all([test(manifests, Source::Manifests), test(chart, Source::Chart)]).await;
+}
+
+/// Returns the part of an Application's spec that selects server-side or client-side apply.
+pub(super) fn sync_options(is_server_side: bool) -> Value {
+    json!({"syncPolicy": {"syncOptions": [format!("ServerSideApply={is_server_side}")]}})
 }
 
 /// The form of the manifests in git.
@@ -32,21 +49,30 @@ pub(super) struct Application {
 }
 
 impl Application {
-    /// Commits a Deployment `web`, and creates an Application with auto-sync and self-heal. `more` is merged into its
-    /// spec. Returns once the pods are Ready.
+    /// Creates an Application whose only manifest is a Deployment `web`. Returns once the pods are Ready.
     pub(super) async fn create(env: TestEnv, source: Source, replicas: u32, more: &Value) -> Self {
+        let mut web = env.workload_manifest("Deployment", "web", replicas);
+        if source == Source::Chart {
+            env.shell(&format!("mkdir git; echo 'replicaCount: {replicas}' >git/values.yaml"))
+                .await;
+            web = web.replace(&format!("replicas: {replicas}"), "replicas: {{ .Values.replicaCount }}");
+        }
+        let application = Self::from_manifest(env, source, &web, more).await;
+        application.env.wait_replicas("Deployment", "web", replicas).await;
+        application
+    }
+
+    /// Commits `web.yaml`, and creates an Application with auto-sync and self-heal. `more` is merged into its spec.
+    pub(super) async fn from_manifest(env: TestEnv, source: Source, web: &str, more: &Value) -> Self {
         let application = Self { env, source };
         let env = &application.env;
         env.shell("git init --quiet --initial-branch=main git; mkdir git/templates")
             .await;
-        let mut web = env.workload_manifest("Deployment", "web", replicas);
         if source == Source::Chart {
-            let write = |name: &str, text: &str| fs::write(env.directory.join("git").join(name), text).unwrap();
-            write("Chart.yaml", "apiVersion: v2\nname: web\nversion: 1.0.0\n");
-            write("values.yaml", &format!("replicaCount: {replicas}\n"));
-            web = web.replace(&format!("replicas: {replicas}"), "replicas: {{ .Values.replicaCount }}");
+            let chart = "apiVersion: v2\nname: web\nversion: 1.0.0\n";
+            fs::write(env.directory.join("git/Chart.yaml"), chart).unwrap();
         }
-        application.write("web.yaml", &web);
+        application.write("web.yaml", web);
         application.commit().await;
         let path = match source {
             Source::Manifests => "templates",
@@ -64,7 +90,6 @@ impl Application {
         let object =
             json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": metadata, "spec": spec});
         env.create(&object.to_string()).await;
-        env.wait_replicas("Deployment", "web", replicas).await;
         application
     }
 
@@ -73,17 +98,13 @@ impl Application {
         fs::write(self.env.directory.join("git/templates").join(name), text).unwrap();
     }
 
-    /// Runs a command in the directory of the manifests, and commits all changes. Returns the commit's ID once Argo CD
-    /// has fetched it.
+    /// Runs a command in the directory of the manifests, commits all changes, and refreshes the Application with the
+    /// guide's commands. Returns the commit's ID.
     pub(super) async fn push(&self, command: &str) -> String {
         self.env.shell(&format!("cd git/templates; {command}")).await;
         let revision = self.commit().await;
-        self.edit(json!({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}}))
-            .await;
-        self.wait("the commit is fetched", |object| {
-            object["status"]["sync"]["revision"] == revision
-        })
-        .await;
+        let refresh = marked("argo-cd-refresh")[0].replace("application/web", "application/$NS");
+        self.env.shell(&format!("cd git\n{refresh}")).await;
         revision
     }
 
@@ -94,15 +115,12 @@ impl Application {
         self.env.shell(script).await.trim().to_owned()
     }
 
-    /// Enables or disables auto-sync. Returns once no sync runs any more, if it is disabled.
     pub(super) async fn set_auto_sync(&self, is_enabled: bool) {
-        self.edit(json!({"spec": {"syncPolicy": {"automated": {"enabled": is_enabled}}}}))
-            .await;
-        if !is_enabled {
-            // The controller has seen the edit once it has fetched a later commit.
-            self.push("true").await;
-            self.wait("no sync runs", |object| object["operation"].is_null()).await;
-        }
+        let patch = Patch::Merge(json!({"spec": {"syncPolicy": {"automated": {"enabled": is_enabled}}}}));
+        self.api()
+            .patch(&self.env.namespace, &PatchParams::default(), &patch)
+            .await
+            .unwrap();
     }
 
     /// Waits until Argo CD has applied this commit, and reports the Application as Synced and Healthy.
@@ -123,13 +141,6 @@ impl Application {
             holds(&object).then_some(()).ok_or(object.to_string())
         })
         .await;
-    }
-
-    async fn edit(&self, patch: Value) {
-        self.api()
-            .patch(&self.env.namespace, &PatchParams::default(), &Patch::Merge(patch))
-            .await
-            .unwrap();
     }
 
     fn api(&self) -> Api<DynamicObject> {
