@@ -6,6 +6,7 @@
 mod application;
 mod argo_cd;
 mod delivery;
+mod empty_values;
 mod helm;
 mod helm_create;
 mod keda;
