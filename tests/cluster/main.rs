@@ -21,6 +21,7 @@ mod installation;
 mod metrics;
 mod objects;
 mod operator;
+mod procedures;
 mod quickstart;
 mod rbac;
 mod reader;
