@@ -704,6 +704,7 @@ spec:
             - rule: has(self.metrics)
               message: v1alpha1 needs a metric
               fieldPath: .metrics
+              reason: FieldValueRequired
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica

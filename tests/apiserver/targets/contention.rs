@@ -1,6 +1,5 @@
 //! Another tool repeatedly reverts the replica count that the operator sets (R22).
 
-use autoscaler_api::KIND;
 use jiff::{SignedDuration, Timestamp};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
@@ -117,7 +116,10 @@ async fn r22_tool_that_resets_the_count_every_hour_is_listed_as_a_problem_until_
             .strftime("%FT%TZ")
             .to_string();
         let patch = Patch::Merge(json!({"status": {"replicasReset": {field: time}}}));
-        let patched = env.api(KIND).patch_status("web", &PatchParams::default(), &patch).await;
+        let patched = env
+            .autoscalers()
+            .patch_status("web", &PatchParams::default(), &patch)
+            .await;
         patched.unwrap();
     };
     for round in ["first", "second"] {
@@ -147,6 +149,7 @@ async fn r22_tool_that_resets_the_count_every_hour_is_listed_as_a_problem_until_
     assert_mentions(&problems().await, &["RepeatedResets", "flux", "8 to 7"]);
 
     // The next leader goes on reporting it.
+    operator.wait_evaluations(2).await;
     operator = after(&env, operator, 3_600).await;
     operator.wait_evaluations(2).await;
     assert_mentions(&problems().await, &["RepeatedResets"]);

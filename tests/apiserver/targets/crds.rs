@@ -22,7 +22,11 @@ async fn install_variant(plane: &ControlPlane, change: impl Fn(&mut Value)) {
 
 /// Returns whether the API server rejects a status with this field in a dry run.
 async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
-    let status = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": KIND, "status": {field: "x"}});
+    rejects_value(env, name, field, json!("x")).await
+}
+
+async fn rejects_value(env: &TestEnv, name: &str, field: &str, value: serde_json::Value) -> bool {
+    let status = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": KIND, "status": {field: value}});
     let parameters = PatchParams::apply("somebody").force().dry_run();
     let (api, patch) = (env.autoscalers(), Patch::Apply(status));
     api.patch_status(name, &parameters, &patch).await.is_err()
@@ -112,6 +116,39 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
     // Fixing the spec is enough for the autoscaler to be evaluated.
     env.edit("crossed", json!({"spec": {"minReplicas": 1}})).await;
     env.wait_condition("crossed", "Ready", "False", "TargetNotFound").await;
+    install(plane).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r22_crd_that_cannot_store_a_reset_keeps_the_other_status_fields() {
+    let (plane, _alone) = SecondPlane::exclusive().await;
+    let env = TestEnv::on(plane, "no-reset").await;
+    env.set_load(300.0).await;
+    env.workload("Deployment", "web", 1).await;
+    env.autoscale("web", "Deployment", "web", "").await;
+    install_variant(plane, |schema| {
+        schema["status"]["properties"]
+            .as_object_mut()
+            .unwrap()
+            .remove("replicasReset");
+    })
+    .await;
+    let refused = || rejects_value(&env, "web", "replicasReset", json!({"replicas": 1}));
+    eventually("the older CRD is in force", DEADLINE, refused).await;
+    let operator = env.operator().await;
+    for _ in 0..2 {
+        env.wait_wanted("Deployment", "web", 3).await;
+        env.scale_by_hand("Deployment", "web", 1).await;
+    }
+    env.wait_condition("web", "ReplicasKept", "False", "RepeatedResets")
+        .await;
+    operator.wait_evaluations(2).await;
+    let status = env.api(KIND).get("web").await.unwrap().data["status"].take();
+    assert_eq!(
+        [&status["effectiveMode"], &status["replicasReset"]],
+        [&json!("Active"), &json!(null)]
+    );
     install(plane).await;
 }
 

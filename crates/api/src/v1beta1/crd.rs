@@ -80,8 +80,7 @@ pub(crate) fn v1beta1_version(stored: &mut Value) -> Value {
     add_missing_fields(stored, spec);
     obsolete::reject(spec);
     // `required` accepts a null, which the storage version allows for `v1beta1`.
-    let has_metrics =
-        json!({"rule": "has(self.metrics)", "message": "v1alpha1 needs a metric", "fieldPath": ".metrics"});
+    let has_metrics = json!({"rule": "has(self.metrics)", "message": "v1alpha1 needs a metric", "fieldPath": ".metrics", "reason": "FieldValueRequired"});
     let rules = stored["x-kubernetes-validations"].as_array_mut();
     rules.expect("a spec has rules").push(has_metrics);
     newer

@@ -107,7 +107,6 @@ async fn fallback_equal_to_max_replicas_is_accepted() {
 #[rstest]
 #[case::target("scaleTargetRef")]
 #[case::maximum("maxReplicas")]
-#[case::metrics("metrics")]
 #[case::metric_name("metrics.0.name")]
 #[case::metric_target("metrics.0.target")]
 #[case::query("metrics.0.prometheus.query")]
@@ -115,6 +114,15 @@ async fn fallback_equal_to_max_replicas_is_accepted() {
 async fn missing_required_field_is_rejected(#[case] path: &str) {
     let expected = format!("spec.{}: Required value", path.replace(".0.", "[0]."));
     assert_eq!(rejected(path, Value::Null).await, [expected]);
+}
+
+#[tokio::test]
+async fn v1alpha1_without_metrics_is_rejected() {
+    let mut object = autoscaler();
+    object["spec"].as_object_mut().unwrap().remove("metrics");
+    assert_eq!(submit(&object).await.unwrap_err(), ["spec.metrics: Required value"]);
+    let with_null = rejected("metrics", Value::Null).await;
+    assert_eq!(with_null, ["spec.metrics: Required value: v1alpha1 needs a metric"]);
 }
 
 #[tokio::test]
