@@ -1,7 +1,5 @@
 //! Reads the metrics, and the queries that limit scaling without being metrics (R34, R35).
 
-use std::borrow::Cow;
-
 use autoscaler_core::cap::Cap;
 use autoscaler_core::{
     Cause, Details, Failure, FailureClass, Finding, History, Quantity, Reading, Replicas, TargetKind, WhenMissing,
@@ -72,7 +70,8 @@ pub(crate) async fn read_all<'a>(
 
 /// The way to get the result of one metric.
 enum Request<'a> {
-    Query(&'a QueryMetric, Cow<'a, ProbeContext>),
+    /// A query, with a context that describes the target if its checks need that at every evaluation.
+    Query(&'a QueryMetric, Option<Box<ProbeContext>>),
     Api(&'a ApiMetric, SignedDuration),
     /// The reading is known without a request.
     None(Reading),
@@ -92,9 +91,9 @@ impl<'a> Request<'a> {
         }
         match metric {
             CompiledMetric::Query(query) if query.needs_target_in_steady_state() => {
-                Self::Query(query, Cow::Owned(target.probe_context(query, history)))
+                Self::Query(query, Some(Box::new(target.probe_context(query, history))))
             }
-            CompiledMetric::Query(query) => Self::Query(query, Cow::Borrowed(&query.checks)),
+            CompiledMetric::Query(query) => Self::Query(query, None),
             CompiledMetric::Api {
                 api, max_sample_age, ..
             } => Self::Api(api, *max_sample_age),
@@ -107,7 +106,7 @@ impl<'a> Request<'a> {
 async fn read(source: &impl Source, request: Request<'_>, now: Timestamp) -> (MetricResult, bool) {
     match request {
         Request::Query(query, context) => {
-            let measured = source.measure(query, &context).await;
+            let measured = source.measure(query, context.as_deref().unwrap_or(&query.checks)).await;
             (MetricResult::Query(measured.checked, now), measured.is_infinite)
         }
         Request::Api(api, max_sample_age) => {

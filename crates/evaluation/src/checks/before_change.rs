@@ -25,10 +25,10 @@ pub(crate) async fn check(results: &mut Results<'_>, decision: &Decision, host: 
     let began = results.target.now;
     let names = results.target.name_pattern.clone();
     let answers = join(join_all(probes), would_wake(source, spec, decision, names.as_ref()));
-    let (probed, (would_wake, mut wake_findings)) = host.wait(&mut results.target, Box::pin(answers)).await?;
+    let (all_checked, (would_wake, mut wake_findings)) = host.wait(&mut results.target, Box::pin(answers)).await?;
 
     let (mut probe_findings, mut own_queues) = (Vec::new(), Vec::new());
-    for (index, mut checked) in probed {
+    for (index, mut checked) in all_checked {
         let name = spec.metrics[index].name();
         probe_findings.extend(checked.causes.drain(..).map(|cause| Finding::new(name, cause)));
         if checked.sums_own_queues {
