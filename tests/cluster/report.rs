@@ -43,7 +43,7 @@ const CASES: [(&str, &str, &str, &str); 7] = [
 /// A container without a CPU request. An HPA cannot compute the utilization of its pod.
 const SIDECAR: &str = "- {name: proxy, image: 'localhost/busybox:1', command: [sleep, 1d]}\n      - name: app";
 
-/// With `PAGE=file.html`, also writes the page that the README shows.
+/// With `PAGE=file.html`, also writes the page.
 #[tokio::test]
 #[ignore = "records for 35 minutes: make test-report"]
 async fn real_hpas_under_a_noisy_load_get_their_diagnoses_and_match_the_replay() {
