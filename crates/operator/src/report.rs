@@ -61,6 +61,10 @@ pub(crate) async fn report_generation(context: &Context, autoscaler: &mut Autosc
     let Some((generation, _)) = autoscaler.status.delayed_generation.take() else {
         return;
     };
+    // A pending write may await the next evaluation's messages, so leave the generation to that evaluation.
+    if !autoscaler.status.is_flushed() {
+        return;
+    }
     let mut next = autoscaler.status.newest();
     next.observed_generation = Some(generation);
     autoscaler.status.keep(&next);
