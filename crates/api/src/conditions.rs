@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use self::feature::FeatureCondition;
-use crate::status::MAX_CONDITION_MESSAGE;
+use crate::status::{MAX_CONDITION_MESSAGE, MetricAutoscalerStatus};
 
 /// The type of a status condition. The variants are in the order in which the status lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -263,6 +263,16 @@ pub fn needs_attention(reason: &str) -> bool {
         reason::OPERATION_UNREADABLE,
     ]
     .contains(&reason)
+}
+
+impl MetricAutoscalerStatus {
+    /// Returns the generation of the spec that the operator has last evaluated. `Ready` has it while
+    /// `observedGeneration` is still delayed (R21).
+    pub fn evaluated_generation(&self) -> Option<i64> {
+        let mut conditions = self.conditions.iter();
+        let ready = conditions.find(|it| it.type_ == ConditionType::Ready.as_str());
+        ready.and_then(|it| it.observed_generation).or(self.observed_generation)
+    }
 }
 
 #[cfg(test)]

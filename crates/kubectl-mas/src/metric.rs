@@ -26,7 +26,7 @@ pub(crate) struct Metric {
 }
 
 impl Metric {
-    /// Creates a metric that is not in `spec.metrics`.
+    /// Creates a metric with the index 0, and without a forecast.
     pub(crate) fn new(spec: v1beta1::Metric, compiled: &CompiledMetric, policy: MetricPolicy) -> Self {
         Self {
             index: 0,

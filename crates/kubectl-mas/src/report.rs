@@ -72,15 +72,7 @@ impl Report {
     pub(crate) fn new(object: &DynamicObject, now: Timestamp) -> Self {
         let mut status = autoscaler_api::v1beta1::Spec::parse(object).status.unwrap_or_default();
         let mut problems = problems(&status, now);
-        // `Ready` has the generation while `status.observedGeneration` is still delayed (R21).
-        let ready = status
-            .conditions
-            .iter()
-            .find(|it| it.type_ == ConditionType::Ready.as_str());
-        let evaluated = ready
-            .and_then(|it| it.observed_generation)
-            .or(status.observed_generation);
-        if evaluated != object.metadata.generation {
+        if status.evaluated_generation() != object.metadata.generation {
             let message = "no operator has evaluated the current spec".to_owned();
             problems.insert(
                 0,

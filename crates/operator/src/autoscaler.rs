@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::conditions::{ConditionType, reason};
+use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
 use autoscaler_api::{SpecError, v1beta1};
 use autoscaler_core::observation::allowed_skew;
@@ -116,13 +116,7 @@ impl Autoscaler {
             memory.unconfirmed = membership.unconfirmed_write(&summary, now);
         }
         let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
-        // `Ready` has the generation while `status.observedGeneration` is still delayed (R21).
-        let ready = status
-            .conditions
-            .iter()
-            .find(|it| it.type_ == ConditionType::Ready.as_str());
-        let is_evaluated =
-            ready.map_or(status.observed_generation, |it| it.observed_generation) == Some(snapshot.generation);
+        let is_evaluated = status.evaluated_generation() == Some(snapshot.generation);
         events.extend(mistake_warning(&spec, now).filter(|(event, _)| !(is_evaluated && was_sent(event, &summary))));
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
