@@ -25,6 +25,8 @@ async fn m5_leaver_that_is_no_longer_scraped_does_not_abort_its_leave() {
         r#"sum by (namespace, pod) (vernemq_total_active_connections{{namespace="{}"}})"#,
         env.namespace
     );
+    let scraped = format!("count({query})");
+    env.prometheus.wait_for(&scraped, |pods| pods >= 2.0).await;
     let source = json!({"query": query, "perPod": {}});
     let metric = json!({"name": "connections", "prometheus": source, "target": {"averageValue": 3 * CLIENTS}});
     let spec = json!({"metrics": [metric], "membership": {"profileName": "vernemq"}});
@@ -34,7 +36,6 @@ async fn m5_leaver_that_is_no_longer_scraped_does_not_abort_its_leave() {
     cluster.wait_unready(1).await;
     let leaver = (brokers.address(1), PORT).into();
     env.prometheus.remove_target("vernemq", leaver).unwrap();
-    let scraped = format!("count({query})");
     env.prometheus.wait_for(&scraped, |pods| pods < 2.0).await;
     operator.wait_evaluations(5).await;
     assert_contains(&env.status("broker").await.summary.unwrap(), "step move");
