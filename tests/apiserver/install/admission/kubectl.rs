@@ -261,15 +261,11 @@ async fn kubectl_finds_an_autoscaler_by_short_name_and_by_category() {
         assert_eq!(names.trim(), "metricautoscaler.metricautoscaler.dev/web", "{resource}");
     }
     patch_status(&namespace).await;
-    kubectl(&[
-        "wait",
-        "--for=condition=Ready",
-        "mas/web",
-        "-n",
-        &namespace,
-        &format!("--timeout={DEADLINE:?}"),
-    ])
-    .await;
+    // `kubectl wait` sometimes logs the cancellation of its own watch as it exits, so only the exit status counts.
+    let timeout = format!("--timeout={DEADLINE:?}");
+    let wait = ["wait", "--for=condition=Ready", "mas/web", "-n", &namespace, &timeout];
+    let output = plane().await.kubectl(&wait).await.unwrap();
+    assert!(output.success, "{}", output.stderr);
 }
 
 #[tokio::test]
