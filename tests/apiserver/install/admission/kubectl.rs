@@ -264,8 +264,7 @@ async fn kubectl_finds_an_autoscaler_by_short_name_and_by_category() {
     // `kubectl wait` sometimes logs the cancellation of its own watch as it exits, so only the exit status counts.
     let timeout = format!("--timeout={DEADLINE:?}");
     let wait = ["wait", "--for=condition=Ready", "mas/web", "-n", &namespace, &timeout];
-    let output = plane().await.kubectl(&wait).await.unwrap();
-    assert!(output.success, "{}", output.stderr);
+    plane().await.run(&wait).await.unwrap();
 }
 
 #[tokio::test]
