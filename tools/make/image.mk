@@ -93,8 +93,8 @@ test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in bas
 	qemu-$(MACHINE_$(architecture)) $$($(BUILDAH) mount $$container)/metric-autoscaler --version; \
 	$(BUILDAH) rm $$container >/dev/null;)
 
-# The release that an upgrade starts from: 0.8.0.
-PREVIOUS := 2f51bc954619ee8e317b76774b99a4e200f7a4ab
+# The release that an upgrade starts from: 0.9.0.
+PREVIOUS := aec898c098b0cb164c9de406ce8b6391039e3cf9
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 # A shallow clone lacks the commit.
 FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
