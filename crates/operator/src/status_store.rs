@@ -70,7 +70,7 @@ pub(crate) async fn send(
     next: &MetricAutoscalerStatus,
 ) -> StatusWrite {
     let mut result = apply(context, snapshot, stored, next).await;
-    if result.as_ref().is_err_and(|error| error.code() == Some(409)) {
+    if result.as_ref().is_err_and(CallError::is_conflict) {
         if let Err(outcome) = refresh_version(context, snapshot, stored).await {
             let _ = record_result(context, snapshot, stored, next, result).await;
             return outcome;
@@ -101,7 +101,7 @@ async fn record_result(
         stored.mark_gone();
         return StatusWrite::NotAccepted;
     }
-    if stored.record_error_if_new(&error.to_string()) {
+    if !error.is_conflict() && stored.record_error_if_new(&error.to_string()) {
         let Snapshot { namespace, name, .. } = snapshot;
         tracing::warn!(%namespace, %name, category, %error, "failed to write status");
     }

@@ -11,6 +11,7 @@ use autoscaler_testkit::wait::{eventually, eventually_slowly};
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use crate::shared::own_plane;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 const SCRAPE: Duration = Duration::from_secs(15);
@@ -281,8 +282,9 @@ async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_promethe
 #[tokio::test]
 #[ignore = "depends on real timeouts: make source-numbers"]
 async fn time_of_a_neighbors_queries_beside_a_namespace_with_slow_ones() {
-    let busy = TestEnv::new("busy").await;
-    let mut neighbor = TestEnv::new("neighbor").await;
+    let plane = own_plane().await;
+    let busy = TestEnv::on(plane, "busy").await;
+    let mut neighbor = TestEnv::on(plane, "neighbor").await;
     neighbor.proxy.inject_for("slow", Fault::Slow(Duration::from_secs(3)));
     neighbor.proxy.inject_where(
         |request| request.path.ends_with("query_range") && request.query().is_some_and(|query| query.contains("slow")),

@@ -4,11 +4,10 @@ use std::fs;
 
 use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
 use autoscaler_testkit::label_proxy::LabelProxy;
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::shared::install;
+use crate::shared::own_plane;
 use crate::test_env::{DEADLINE, Operator, TestEnv, assert_mentions, mentions};
 
 impl TestEnv {
@@ -50,13 +49,7 @@ fn source(name: &str, url: &str) -> Value {
 #[tokio::test]
 #[ignore = "needs prom-label-proxy: make test-extended"]
 async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
-    // The control plane is leaked to get a static lifetime.
-    let plane = Box::leak(Box::new(
-        ControlPlane::start(PlaneOptions::default().with_ready_pods())
-            .await
-            .unwrap(),
-    ));
-    install(plane).await;
+    let plane = own_plane().await;
     let (mut shop, blog) = (
         TestEnv::on(plane, "tenant-shop").await,
         TestEnv::on(plane, "tenant-blog").await,

@@ -10,7 +10,7 @@ use acceptance::docs::marked;
 use serde_json::json;
 
 use crate::plugin::mas;
-use crate::targets::writers::{install_keda, rival};
+use crate::targets::writers::rival;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns the text between the first `start` and the next `end`, or the end of the message.
@@ -68,7 +68,6 @@ async fn r22_kind_in_lower_case_is_a_conflict_in_an_hpa_but_not_in_a_metric_auto
 #[ignore = "slow: make test-extended"]
 async fn migrated_autoscaler_still_scales_after_its_file_is_applied_again() {
     let env = TestEnv::new("switch-over").await;
-    install_keda(env.plane).await;
     env.set_load(100.0).await;
     env.workload("Deployment", "web", 1).await;
     let metadata = json!({"serverAddress": env.prometheus.url(), "query": env.load(), "threshold": "100"});

@@ -13,11 +13,11 @@ mod user_roles;
 use std::collections::BTreeSet;
 use std::fs;
 
+use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::wait::eventually;
 use serde_json::Value;
 
-use crate::install::examples::service_monitors_are_served;
-use crate::shared::{plane, repository};
+use crate::shared::{own_plane, repository};
 use crate::test_env::DEADLINE;
 pub(crate) use rendered::Rendered;
 use rendered::directory;
@@ -56,11 +56,10 @@ fn every_config_directory_is_tested() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn every_kustomization_is_accepted_under_restricted_pod_security() {
-    let plane = plane().await;
+    let plane = own_plane().await;
     let namespace = directory("default").join("namespace.yaml");
     plane.apply_file(&namespace).await.unwrap();
-    service_monitors_are_served().await;
-    prometheus_rules_are_served().await;
+    install_monitoring_crds(plane).await;
     for target in TARGETS {
         let directory = directory(target).display().to_string();
         let arguments = ["apply", "--dry-run=server", "--kustomize", &directory];
@@ -70,12 +69,7 @@ async fn every_kustomization_is_accepted_under_restricted_pod_security() {
     }
 
     let default = directory("default").display().to_string();
-    // Retry, because other tests may be applying the same cluster-scoped objects.
-    eventually("the default is applied", DEADLINE, || async {
-        let output = plane.kubectl(&["apply", "--kustomize", &default]).await.unwrap();
-        output.success.then_some(()).ok_or(output.stderr)
-    })
-    .await;
+    plane.run(&["apply", "--kustomize", &default]).await.unwrap();
     let get = [
         "get",
         "deployment",
@@ -92,16 +86,14 @@ async fn every_kustomization_is_accepted_under_restricted_pod_security() {
     .await;
 }
 
-async fn prometheus_rules_are_served() {
-    let plane = plane().await;
-    plane
-        .apply(include_str!("manifests/prometheus-rule.yaml"))
-        .await
-        .unwrap();
-    let list = ["get", "prometheusrules", "--all-namespaces"];
-    eventually("PrometheusRules are served", DEADLINE, || async {
-        let output = plane.kubectl(&list).await.unwrap();
-        output.success.then_some(()).ok_or(output.stderr)
-    })
-    .await;
+/// Applies the Prometheus Operator's CRDs that `config/monitoring` needs, and waits until they are served.
+pub(crate) async fn install_monitoring_crds(plane: &ControlPlane) {
+    for definition in [
+        include_str!("manifests/prometheus-rule.yaml"),
+        include_str!("examples/manifests/service-monitor.yaml"),
+    ] {
+        plane.apply(definition).await.unwrap();
+    }
+    let list = ["get", "prometheusrules,servicemonitors", "--all-namespaces"];
+    eventually("the CRDs are served", DEADLINE, || plane.run(&list)).await;
 }

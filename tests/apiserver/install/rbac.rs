@@ -14,7 +14,6 @@ use crate::membership::profiles;
 use crate::operator::Operator;
 use crate::scaling::per_pod;
 use crate::shared::rbac_file;
-use crate::targets::writers::install_keda;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 use autoscaler_testkit::rights::Right;
 
@@ -22,8 +21,7 @@ const KINDS: [&str; 3] = ["Deployment", "ReplicaSet", "StatefulSet"];
 
 #[tokio::test]
 async fn operator_uses_every_granted_permission_and_needs_no_other() {
-    let env = TestEnv::new("rights").await;
-    install_keda(env.plane).await;
+    let env = TestEnv::with_profiles("rights").await;
     let rights = installed_permissions();
     // Roles take effect shortly after they are applied, and a denial before that would be meaningless.
     env.wait_for_rights(&rights).await;
@@ -134,7 +132,6 @@ async fn operator_gets_no_forbidden_response_if_keda_is_not_installed() {
 #[ignore = "slow: make test-extended"]
 async fn namespaced_role_is_enough_for_one_namespace() {
     let env = TestEnv::new("one-namespace").await;
-    install_keda(env.plane).await;
     env.use_namespaced_role().await;
     let mark = env.mark();
     let _operator = env.operator_with("operator", &["--built-in-profiles-only"]).await;

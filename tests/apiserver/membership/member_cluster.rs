@@ -41,14 +41,14 @@ impl MemberCluster {
 
     /// Starts a cluster without binding the role that membership operations need.
     pub(super) async fn without_permissions(name: &str, members: u32) -> Self {
-        let cluster = Self::brokers(TestEnv::new(name).await, members, |_| ()).await;
+        let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, |_| ()).await;
         cluster.env.rights_are_missing();
         cluster
     }
 
     /// Starts a cluster whose StatefulSet options are changed by `customize`.
     pub(super) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
-        let cluster = Self::brokers(TestEnv::new(name).await, members, customize).await;
+        let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, customize).await;
         cluster.grant_permissions().await;
         cluster
     }
@@ -78,7 +78,13 @@ impl MemberCluster {
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
-        Box::pin(Self::start_in(TestEnv::new(name).await, members, when_scaled, set)).await
+        Box::pin(Self::start_in(
+            TestEnv::with_profiles(name).await,
+            members,
+            when_scaled,
+            set,
+        ))
+        .await
     }
 
     async fn start_in(

@@ -5,7 +5,8 @@ use autoscaler_api::conditions::reason;
 use autoscaler_api::profile::MembershipProfile;
 use autoscaler_testkit::wait::eventually;
 use kube::Api;
-use kube::api::DeleteParams;
+use kube::api::{DeleteParams, Patch, PatchParams};
+use serde_json::json;
 
 use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
@@ -46,10 +47,59 @@ pub(crate) async fn answered(env: &TestEnv) {
     profiles.delete(&name, &parameters).await.unwrap();
 }
 
+/// The paused operator receives every version of the profile late, so its writes for the old ones must fail.
+#[tokio::test]
+async fn status_write_for_a_changed_or_deleted_profile_logs_no_warning() {
+    let env = TestEnv::with_profiles("profile-conflict").await;
+    let operator = env.operator().await;
+    let (name, mark) = (env.cluster_name(), env.mark());
+    let wait_rejected = async |code| {
+        eventually(&format!("a status write gets {code}"), DEADLINE, || async {
+            let requests = env.all_requests_since(mark).await;
+            requests.iter().any(|it| it.name == name && it.code == code)
+        })
+        .await;
+    };
+    let profiles: Api<MembershipProfile> = Api::all(env.client.clone());
+    // An autoscaler reports a missing profile only once the operator has listed the profiles.
+    env.create_workload("StatefulSet", "web", 1).await;
+    env.set_load(100.0).await;
+    let more = format!("  membership: {{profileName: {name}}}\n");
+    env.autoscale("web", "StatefulSet", "web", &more).await;
+    env.wait_condition("web", "MembershipHealthy", "False", reason::PROFILE_NOT_FOUND)
+        .await;
+    env.typed("delete mas web", "").await.unwrap();
+    let edit = async |seconds: u32| {
+        let patch = Patch::Merge(json!({"spec": {"moveClients": {"waitSeconds": seconds}}}));
+        profiles.patch(&name, &PatchParams::default(), &patch).await.unwrap();
+    };
+
+    operator.process.pause().unwrap();
+    env.create(&manifest(&env, "$(pod)")).await;
+    edit(12).await;
+    operator.process.resume().unwrap();
+    wait_rejected(409).await;
+    wait_accepted(&env, "True").await;
+
+    operator.process.pause().unwrap();
+    edit(13).await;
+    profiles.delete(&name, &DeleteParams::default()).await.unwrap();
+    operator.process.resume().unwrap();
+    wait_rejected(404).await;
+
+    operator.process.terminate(DEADLINE).await.unwrap();
+    let log = std::fs::read_to_string(env.directory.join("operator.log")).unwrap();
+    assert!(
+        !log.lines()
+            .any(|it| it.contains("WARN") && it.contains("status of a MembershipProfile")),
+        "{log}"
+    );
+}
+
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_autoscaler() {
-    let env = TestEnv::new("profiles").await;
+    let env = TestEnv::with_profiles("profiles").await;
     let _operator = env.operator().await;
     let name = env.cluster_name();
     env.create_workload("StatefulSet", "web", 1).await;
@@ -82,7 +132,7 @@ async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_aut
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn profile_from_the_guide_is_accepted() {
-    let env = TestEnv::new("written").await;
+    let env = TestEnv::with_profiles("written").await;
     let _operator = env.operator().await;
     let profile = marked("hive-profile").concat();
     let named = profile.replacen("{name: hive}", &format!("{{name: {}}}", env.cluster_name()), 1);

@@ -80,7 +80,7 @@ async fn r24_waiting_autoscaler_does_not_write(#[case] wait: Wait) {
         Wait::Rollout | Wait::UnreadyPods => (json!({}), 300.0),
         Wait::Gate | Wait::Progress => return leave_waits(matches!(wait, Wait::Progress)).await,
     };
-    let env = TestEnv::new("resting").await;
+    let env = TestEnv::with_profiles("resting").await;
     env.create(&env.workload_manifest("Deployment", "broker", 3)).await;
     env.wait_replicas("Deployment", "broker", 3).await;
     wobble(&env, "other", 2.5);

@@ -80,9 +80,11 @@ async fn m5_unready_leaver_is_kept_only_for_a_load_that_returns(
     #[case] returning: &[u32],
 ) {
     let env = if metric["prometheus"].is_object() {
-        TestEnv::new("unready").await
+        TestEnv::with_profiles("unready").await
     } else {
-        TestEnv::on_second_plane("unready-api").await
+        let mut env = TestEnv::on_second_plane("unready-api").await;
+        env.watches_profiles = true;
+        env
     };
     env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
         .await;
@@ -133,7 +135,7 @@ async fn m5_unready_leaver_is_kept_only_for_a_load_that_returns(
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m5_summary_does_not_name_a_window_that_restarts_during_a_leave() {
-    let env = TestEnv::new("leaving").await;
+    let env = TestEnv::with_profiles("leaving").await;
     let cluster = MemberCluster::brokers(env, 2, |options| options.probes = probes::example()).await;
     let env = &cluster.env;
     cluster.grant_permissions().await;

@@ -5,7 +5,7 @@ use autoscaler_testkit::recorder::{CallLog, RecordedApi, Side};
 use rstest::rstest;
 use serde_json::json;
 
-use crate::targets::writers::{install_keda, rival};
+use crate::targets::writers::rival;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
 
 impl TestEnv {
@@ -95,7 +95,6 @@ async fn r25_new_autoscaler_treats_a_target_with_zero_replicas_as_asleep() {
 #[ignore = "slow: make test-extended"]
 async fn r25_operator_wakes_a_target_that_keda_had_scaled_to_zero(#[case] replicas: u32) {
     let env = TestEnv::new("sleep-keda").await;
-    install_keda(env.plane).await;
     env.create(&rival(&env, "ScaledObject")).await;
     env.idle("Deployment", replicas, &env.load()).await;
     let _operator = env.operator().await;

@@ -82,6 +82,7 @@ impl TestEnv {
                 "WATCH_NAMESPACE",
                 if self.has_the_cluster { "" } else { &self.namespace },
             )
+            .env("BUILT_IN_PROFILES_ONLY", (!self.watches_profiles).to_string())
             .args(["--lease-namespace", &self.namespace])
             .args(["--identity", name])
             .env("MIN_INTERVAL", "1")

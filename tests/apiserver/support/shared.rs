@@ -10,6 +10,8 @@ use kube::Api;
 use kube::api::ListParams;
 use tokio::sync::OnceCell;
 
+use crate::targets::writers::install_keda;
+
 /// Returns the shared control plane, and starts it on first use. Each test creates its own namespace and client.
 pub(crate) async fn plane() -> &'static ControlPlane {
     static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
@@ -19,9 +21,19 @@ pub(crate) async fn plane() -> &'static ControlPlane {
                 .await
                 .unwrap();
             install(&plane).await;
+            // Operators and the plugin act on this CRD, so it must not appear in the middle of another test.
+            install_keda(&plane).await;
             plane
         })
         .await
+}
+
+/// Starts a control plane for one test, which may install objects that affect the whole cluster.
+pub(crate) async fn own_plane() -> &'static ControlPlane {
+    let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
+    let plane = Box::leak(Box::new(plane.unwrap()));
+    install(plane).await;
+    plane
 }
 
 /// Applies the released cluster-scoped objects, which are the CRDs and the operator's roles.

@@ -43,6 +43,9 @@ pub(crate) struct TestEnv {
     pub(crate) program: PathBuf,
     /// Whether the operators watch all namespaces. This needs a control plane that no other test uses.
     pub(crate) has_the_cluster: bool,
+    /// Whether the operators watch `MembershipProfile` objects. These are cluster-scoped, so such an operator also
+    /// writes the status of other tests' profiles.
+    pub(crate) watches_profiles: bool,
     pub(crate) directory: PathBuf,
     /// The position in the audit log at which this environment was created.
     pub(crate) began: Mark,
@@ -66,6 +69,13 @@ impl TestEnv {
     /// scrapes.
     pub(crate) async fn new(name: &str) -> Self {
         Self::over(plane().await, name, prometheus().await).await
+    }
+
+    /// Creates an environment whose operators watch `MembershipProfile` objects. Name each profile after the namespace.
+    pub(crate) async fn with_profiles(name: &str) -> Self {
+        let mut env = Self::new(name).await;
+        env.watches_profiles = true;
+        env
     }
 
     /// Creates an environment on the given control plane instead of the shared one.
@@ -95,6 +105,7 @@ impl TestEnv {
             source: Some(proxy.url()),
             program: operator_binary(),
             has_the_cluster: false,
+            watches_profiles: false,
             proxy,
             plane,
             namespace,
@@ -123,6 +134,7 @@ impl TestEnv {
             source: self.source.clone(),
             program: self.program.clone(),
             has_the_cluster: self.has_the_cluster,
+            watches_profiles: self.watches_profiles,
             directory: self.directory.clone(),
             began: self.audit_log().mark().unwrap(),
             lacks_rights: self.lacks_rights.clone(),
@@ -522,7 +534,8 @@ pub(crate) fn api_version(kind: &str) -> &'static str {
         "KafkaConnect" => "kafka.strimzi.io/v1beta2",
         "KafkaNodePool" => "kafka.strimzi.io/v1",
         "StrimziPodSet" => "core.strimzi.io/v1beta2",
-        "Agent" | "Pool" | "Dragon" | "Planet" | "Moon" | "Comet" | "Nebula" | "Star" | "Quasar" | "Collector"
+        "Dragon" => "unknown.example.net/v1",
+        "Agent" | "Pool" | "Asteroid" | "Planet" | "Moon" | "Comet" | "Nebula" | "Star" | "Quasar" | "Collector"
         | "Forwarder" | "Group" => "example.net/v1",
         "DaemonSet" | "Deployment" | "Gizmo" | "ReplicaSet" | "StatefulSet" => "apps/v1",
         other => panic!("the API version of {other} is unknown"),

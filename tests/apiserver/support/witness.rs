@@ -17,7 +17,7 @@ impl TestEnv {
     }
 
     /// Returns the operators' requests since `mark`, except watches, Lease requests and patches of MembershipProfiles.
-    /// Profiles are cluster-scoped, so each test's operator also patches the profiles of other tests.
+    /// Profiles are cluster-scoped, so an operator that watches them also patches those of other tests.
     pub(crate) async fn requests_since(&self, mark: Mark) -> Vec<Request> {
         let requests = self.all_requests_since(mark).await;
         requests

@@ -8,7 +8,6 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::rollout::set_node_selector;
-use crate::brokers;
 use crate::data::suppliers::turn_unready;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 
@@ -16,23 +15,27 @@ use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
 async fn custom_resource_is_scaled_once_the_user_applies_the_role_that_the_status_suggests() {
     let env = TestEnv::new("custom").await;
     env.rights_are_missing();
-    brokers::install(env.plane).await;
-    brokers::create(&env, "mq", 1).await;
+    // The suggested role is granted to the operators of all tests, so no other test may use this kind.
+    define(&env, "Asteroid", "Namespaced", with_scale()).await;
+    let metadata = json!({"name": "one", "namespace": env.namespace});
+    let object =
+        json!({"apiVersion": "example.net/v1", "kind": "Asteroid", "metadata": metadata, "spec": {"replicas": 1}});
+    env.create(&object.to_string()).await;
     env.set_load(300.0).await;
     let operator = env.operator().await;
-    env.autoscale("mq", "Broker", "mq", "").await;
+    env.autoscale("one", "Asteroid", "one", "").await;
 
-    let message = env.wait_condition("mq", "Ready", "False", "Forbidden").await;
-    env.wait_condition("mq", "AbleToScale", "False", "Forbidden").await;
-    assert_mentions(&message, &[r#"list resource "brokers" in API group "example.com""#]);
+    let message = env.wait_condition("one", "Ready", "False", "Forbidden").await;
+    env.wait_condition("one", "AbleToScale", "False", "Forbidden").await;
+    assert_mentions(&message, &[r#"list resource "asteroids" in API group "example.net""#]);
     operator.wait_evaluations(2).await;
-    assert_eq!(env.replicas("Broker", "mq").await, 1);
+    assert_eq!(env.replicas("Asteroid", "one").await, 1);
 
     apply_suggested_role(&env, &message).await;
-    env.wait_wanted("Broker", "mq", 3).await;
-    env.wait_condition("mq", "Ready", "True", "ValidMetricFound").await;
+    env.wait_wanted("Asteroid", "one", 3).await;
+    env.wait_condition("one", "Ready", "True", "ValidMetricFound").await;
     env.set_load(100.0).await;
-    env.wait_wanted("Broker", "mq", 1).await;
+    env.wait_wanted("Asteroid", "one", 1).await;
 }
 
 /// Applies the JSON manifest at the end of a message about a missing permission.
@@ -371,7 +374,7 @@ async fn r44_scaling_continues_when_the_api_version_of_the_target_is_retired() {
 #[case::job("Job", "batch/v1", true)]
 #[case::daemon_set("DaemonSet", "apps/v1", true)]
 #[case::unknown_kind("Gizmo", "apps/v1", false)]
-#[case::unknown_group("Dragon", "example.net/v1", false)]
+#[case::unknown_group("Dragon", "unknown.example.net/v1", false)]
 #[tokio::test]
 async fn status_names_a_target_kind_that_is_unknown_or_cannot_be_scaled(
     #[case] kind: &str,

@@ -98,6 +98,11 @@ impl CallError {
         }
     }
 
+    /// Returns whether the object was changed since it was read. That is routine, and a later write settles it.
+    pub(crate) fn is_conflict(&self) -> bool {
+        self.code() == Some(409)
+    }
+
     /// Returns whether discovery failed because the kind is not served. The API server returns 404 for an unknown
     /// group, and kube returns a discovery error for an unknown kind in a known group.
     pub(crate) fn is_unknown_kind(&self) -> bool {

@@ -165,7 +165,7 @@ pub(super) async fn stand_in(manifest: &str) {
 }
 
 /// Installs a minimal `ServiceMonitor` CRD once, and waits until it is served.
-pub(crate) async fn service_monitors_are_served() {
+async fn service_monitors_are_served() {
     static SERVED: OnceCell<()> = OnceCell::const_new();
     SERVED
         .get_or_init(|| async {

@@ -6,7 +6,7 @@ use std::time::Instant;
 use rstest::rstest;
 use serde_json::json;
 
-use crate::targets::writers::{install_keda, rival};
+use crate::targets::writers::rival;
 use crate::test_env::TestEnv;
 
 #[rstest]
@@ -16,7 +16,6 @@ use crate::test_env::TestEnv;
 #[ignore = "slow: make test-extended"]
 async fn after_replacing_another_autoscaler_only_scale_down_waits_for_the_stabilization_window(#[case] kind: &str) {
     let env = TestEnv::new("take-over").await;
-    install_keda(env.plane).await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 3).await;
     env.create(&rival(&env, kind)).await;

@@ -40,7 +40,6 @@ pub(crate) fn rival(env: &TestEnv, kind: &str) -> String {
 #[tokio::test]
 async fn hpa_or_scaled_object_blocks_scaling_while_it_exists(#[case] kind: &str) {
     let env = TestEnv::new("theirs").await;
-    install_keda(env.plane).await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 2).await;
     let rival = rival(&env, kind);
@@ -76,7 +75,6 @@ async fn hpa_or_scaled_object_blocks_scaling_while_it_exists(#[case] kind: &str)
 #[ignore = "slow: make test-extended"]
 async fn r22_scaled_object_that_is_paused_in_both_directions_conflicts_until_its_hpa_is_disabled() {
     let env = TestEnv::new("half-paused").await;
-    install_keda(env.plane).await;
     env.set_load(0.0).await;
     env.workload("Deployment", "web", 2).await;
     for kind in ["ScaledObject", "HorizontalPodAutoscaler"] {
@@ -211,7 +209,6 @@ async fn r22_hpa_with_scaling_disabled_only_imposes_its_min_and_max_replicas() {
 #[ignore = "slow: make test-extended"]
 async fn r22_paused_scaled_object_does_not_conflict() {
     let env = TestEnv::new("paused").await;
-    install_keda(env.plane).await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
     let paused = rival(&env, "ScaledObject").replace(

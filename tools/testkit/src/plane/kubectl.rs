@@ -67,12 +67,22 @@ impl ControlPlane {
 
     /// Runs `kubectl apply` on this YAML. Returns kubectl's output, or an error with its message.
     pub async fn apply(&self, yaml: &str) -> Result<String, PlaneError> {
-        self.succeeded(&["apply", "-f", "-"], yaml).await
+        self.apply_from("-", yaml).await
     }
 
     /// Runs `kubectl apply` on a file or directory.
     pub async fn apply_file(&self, path: &Path) -> Result<String, PlaneError> {
-        self.run(&["apply", "-f", &path.display().to_string()]).await
+        self.apply_from(&path.display().to_string(), "").await
+    }
+
+    /// Repeats the apply if another test has created one of the objects between kubectl's read and its write.
+    async fn apply_from(&self, file: &str, input: &str) -> Result<String, PlaneError> {
+        loop {
+            match self.succeeded(&["apply", "-f", file], input).await {
+                Err(error) if error.to_string().contains("(AlreadyExists)") => {}
+                result => return result,
+            }
+        }
     }
 
     /// Applies the CRDs in a file or a directory, and waits until they are established.

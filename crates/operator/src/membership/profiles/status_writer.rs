@@ -54,8 +54,8 @@ impl StatusWriter {
         Self { api, guard, updates }
     }
 
-    /// Writes updates until the channel closes. Retries a failed write unless the profile was deleted or changed. A
-    /// changed profile needs no retry, because it produces a new update.
+    /// Writes updates until the channel closes. Logs and retries a failed write, unless the profile was deleted or
+    /// changed. A changed profile needs neither, because it produces a new update.
     pub(super) async fn send(mut self) {
         let mut pending: Vec<StatusUpdate> = Vec::new();
         loop {
@@ -73,20 +73,22 @@ impl StatusWriter {
             }
             let mut left = Vec::new();
             for mut update in pending {
-                if let Err(error) = self.write(&update).await {
-                    if update.last_error != error.to_string() {
-                        update.last_error = error.to_string();
-                        tracing::warn!(
-                            name = update.name,
-                            category = error.category(),
-                            %error,
-                            "failed to write the status of a MembershipProfile"
-                        );
-                    }
-                    if !matches!(error.code(), Some(404 | 409)) {
-                        left.push(update);
-                    }
+                let Err(error) = self.write(&update).await else {
+                    continue;
+                };
+                if error.is_conflict() || error.is_not_found() {
+                    continue;
                 }
+                if update.last_error != error.to_string() {
+                    update.last_error = error.to_string();
+                    tracing::warn!(
+                        name = update.name,
+                        category = error.category(),
+                        %error,
+                        "failed to write the status of a MembershipProfile"
+                    );
+                }
+                left.push(update);
             }
             pending = left;
         }

@@ -517,7 +517,9 @@ async fn write(context: &Context, check: &MemberCheck, patch: Patch<Value>, dead
         Err(CallError::NotLeader { .. } | CallError::TooLate { .. }) => ScaleWrite::NotSent,
         Err(error) if error.is_unknown() => ScaleWrite::Unknown,
         Err(error) => {
-            tracing::warn!(namespace = %cluster.namespace, target = %cluster.target, %error, "failed to write the replicas");
+            if !error.is_conflict() {
+                tracing::warn!(namespace = %cluster.namespace, target = %cluster.target, %error, "failed to write the replicas");
+            }
             ScaleWrite::Refused(error.to_string())
         }
     };

@@ -15,8 +15,8 @@ use crate::api_server::{as_field_manager, resources};
 use crate::context::Context;
 use crate::membership::state::parts::MembershipParts;
 
-/// Adds or removes the finalizer. Returns `false` if the autoscaler was recreated, or another writer has changed its
-/// status.
+/// Adds or removes the finalizer. Returns `false` if the autoscaler was recreated or has just been changed, or
+/// another writer has changed its status.
 pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, wanted: bool) -> Result<bool, ApiError> {
     let (namespace, name) = (parts.snapshot.namespace.clone(), parts.snapshot.name.clone());
     let api = resources::in_version(&context.client, parts.snapshot.version, Some(&namespace));
@@ -44,6 +44,7 @@ pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, want
             Ok(patched) => parts.status.resource_version = patched.metadata.resource_version.unwrap_or_default(),
             // The object is gone, because it was being deleted and this was its last finalizer.
             Err(error) if error.is_not_found() && !wanted => {}
+            Err(error) if error.is_conflict() => return Ok(false),
             Err(error) => {
                 return Err(reader(context, &namespace, &name).to_api_error(error, "patch", "patch metricautoscalers"));
             }
