@@ -51,9 +51,9 @@ strict:
 monitoring:
   # The namespace of your Prometheus. Only its pods can reach the operator's metrics.
   namespace: monitoring
-  # A ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. Needs the Prometheus Operator.
+  # A ServiceMonitor, alerts, a Grafana dashboard, and the queries' results at /metrics. Needs the Prometheus Operator.
   enabled: false
-  # Labels of these three objects. kube-prometheus-stack requires {release: ITS-RELEASE}.
+  # Labels of these objects. kube-prometheus-stack requires {release: ITS-RELEASE}.
   labels: {}
   # The URL of this repository, as the base of the alerts' runbook_url.
   runbooks: ""

@@ -48,6 +48,8 @@ spec:
         envFrom:
         - configMapRef: {name: metric-autoscaler-source}
         env:
+        - name: EXPORT_VALUES_FILE
+          value: /etc/export-values/enabled
         - name: LOG_FORMAT
           value: json
         - name: POD_NAME
@@ -80,6 +82,9 @@ spec:
         - name: api-access
           mountPath: /var/run/secrets/kubernetes.io/serviceaccount
           readOnly: true
+        - name: export-values
+          mountPath: /etc/export-values
+          readOnly: true
       volumes:
       # The usual service account token, but mounted only in this container, and valid for one hour.
       - name: api-access
@@ -92,3 +97,8 @@ spec:
               items: [{key: ca.crt, path: ca.crt}]
           - downwardAPI:
               items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
+      # config/monitoring creates this ConfigMap. The kubelet then adds its file to the running pods.
+      - name: export-values
+        projected:
+          sources:
+          - configMap: {name: metric-autoscaler-export-values, optional: true}

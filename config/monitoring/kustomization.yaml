@@ -1,11 +1,13 @@
-# For clusters with the Prometheus Operator: a ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. Apply it
-# after config/default, which creates the namespace. With config/namespaced, set the namespace in an overlay.
+# For clusters with the Prometheus Operator: a ServiceMonitor, alerts, and a dashboard for Grafana's sidecar. It also
+# turns on the export of the queries' results. Apply it after config/default, which creates the namespace. With
+# config/namespaced, set the namespace in an overlay.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: metric-autoscaler
 resources:
 - service_monitor.yaml
 - prometheus_rule.yaml
+- export_values.yaml
 # Prefixes each runbook_url with the URL of the repository.
 replacements:
 - source: {kind: PrometheusRule, fieldPath: 'metadata.annotations.[metricautoscaler.dev/runbooks]'}

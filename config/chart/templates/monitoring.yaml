@@ -17,7 +17,8 @@
 {{- $dashboard := dict "apiVersion" "v1" "kind" "ConfigMap"
   "metadata" (dict "name" "metric-autoscaler-dashboard" "namespace" $.Release.Namespace "labels" (dict "grafana_dashboard" "1"))
   "data" (dict "metric-autoscaler.json" (include "metric-autoscaler.file" (list $ "config/monitoring/dashboard.json"))) }}
-{{- range list $monitor $alerts $dashboard }}
+{{- $export := include "metric-autoscaler.config" (list $ "monitoring/export_values") | fromYaml }}
+{{- range list $monitor $alerts $dashboard $export }}
 {{- $_ := mergeOverwrite .metadata.labels ($.Values.monitoring.labels | default dict) }}
 ---
 {{ toYaml . }}

@@ -138,6 +138,17 @@ pub struct Args {
     #[arg(long, env = "LISTEN_ADDRESS", value_parser = address)]
     pub listen_address: Option<SocketAddr>,
 
+    /// Show the values of readings, forecasts and queues at /metrics. Every client that reaches the port can then read
+    /// the results of all autoscalers' queries.
+    #[arg(long, env = "EXPORT_VALUES", action = ArgAction::Set, value_parser = BoolishValueParser::new(),
+        num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true")]
+    pub export_values: bool,
+
+    /// File that has the effect of `--export-values` while it contains `true`. It is read at each scrape, and may be
+    /// absent. `config/monitoring` and the chart's `monitoring.enabled` provide it.
+    #[arg(long, env = "EXPORT_VALUES_FILE", value_name = "FILE")]
+    pub export_values_file: Option<PathBuf>,
+
     /// Log format.
     #[arg(long, env = "LOG_FORMAT", default_value = "text", ignore_case = true)]
     pub log_format: LogFormat,

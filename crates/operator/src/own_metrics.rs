@@ -5,6 +5,7 @@ mod labels;
 mod objects;
 mod process;
 pub(crate) mod reference;
+mod values;
 
 use std::hash::Hash;
 use std::sync::Arc;
@@ -25,6 +26,8 @@ pub(crate) use self::labels::{EvaluationOutcome, EventOutcome, ScaleWriteOutcome
 pub(crate) use self::objects::{ConditionGauge, Gauges, ObjectName, OperationGauge, ReadingGauges};
 use self::objects::{Live, Objects};
 use self::process::Process;
+pub(crate) use self::values::ValueExport;
+use self::values::Values;
 use crate::clock::Clock;
 
 /// The prefix of all metric names except the standard `process_*` metrics.
@@ -89,6 +92,14 @@ impl Metrics {
         };
         let registry = metrics.registry(clock);
         (metrics, registry)
+    }
+
+    /// Adds the gauges that show the results of queries to the registry. They have series only while `export` is on.
+    pub(crate) fn register_values(&self, registry: &mut Registry, export: ValueExport) {
+        let objects = self.objects.clone();
+        registry
+            .sub_registry_with_prefix(PREFIX)
+            .register_collector(Box::new(Values { objects, export }));
     }
 
     /// Records a finished evaluation. `lateness` is how long after its scheduled time it started.

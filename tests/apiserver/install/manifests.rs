@@ -9,6 +9,7 @@ mod monitoring;
 mod policy;
 mod rendered;
 mod user_roles;
+pub(crate) mod values;
 
 use std::collections::BTreeSet;
 use std::fs;

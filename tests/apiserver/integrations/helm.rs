@@ -8,6 +8,8 @@ use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
 
 use super::{counts_until, on_own_plane};
+use crate::install::manifests::install_monitoring_crds;
+use crate::install::manifests::values::Exporting;
 use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
@@ -209,4 +211,28 @@ async fn upgrade_after_the_switch_from_kubectl_succeeds_with_force_conflicts() {
         deployment.contains(":newer") && deployment.contains("http://other"),
         "{deployment}"
     );
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn chart_exports_the_results_of_queries_only_with_monitoring_enabled() {
+    let env = before_installation("chart-export").await;
+    install_monitoring_crds(env.plane).await;
+    let installed = async |flags: &str| -> Vec<Value> {
+        let script = format!(
+            "helm upgrade --install metric-autoscaler config/chart -n operator --create-namespace {flags} \
+                --take-ownership --force-conflicts >&2
+            kubectl -n operator get deployments,configmaps -o json"
+        );
+        let mut list: Value = serde_json::from_str(&env.shell(&script).await).unwrap();
+        serde_json::from_value(list["items"].take()).unwrap()
+    };
+    let default = installed("").await;
+    env.wait_for_own_rights().await;
+    let exporting = Exporting::start(&env, &default).await;
+    assert!(!exporting.shows_values_with(&default).await);
+    for is_enabled in [true, false] {
+        let objects = installed(&format!("--set monitoring.enabled={is_enabled}")).await;
+        assert_eq!(exporting.shows_values_with(&objects).await, is_enabled);
+    }
 }

@@ -81,7 +81,7 @@ async fn r33_operator_scales_up_before_a_daily_step_and_a_replay_makes_the_same_
 async fn r33_forecast_survives_a_restart_and_a_failed_history_leaves_scaling_to_the_metric() {
     let env = with_daily_step("forecast-restart", 40).await;
     env.create(&env.beta("Deployment", "web", forecasting(3_600))).await;
-    let operator = env.operator().await;
+    let operator = env.operator_with("operator", &["--export-values"]).await;
     env.wait_wanted("Deployment", "web", 4).await;
     let predicted =
         |status: &autoscaler_api::MetricAutoscalerStatus| status.current_metrics.first()?.prediction.clone();

@@ -91,10 +91,10 @@ pub(crate) fn ignored_values(root: &Path) -> Result<Vec<String>> {
             "/containers/0/securityContext/runAsUser",
             json!(1000),
         ),
-        ("extraVolumes[0]", "/volumes/1", json!({"name": "ca"})),
+        ("extraVolumes[0]", "/volumes/2", json!({"name": "ca"})),
         (
             "extraVolumeMounts[0]",
-            "/containers/0/volumeMounts/1",
+            "/containers/0/volumeMounts/2",
             json!({"name": "ca", "mountPath": "/ca"}),
         ),
     ];

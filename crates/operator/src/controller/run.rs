@@ -19,7 +19,7 @@ use crate::clock::Clock;
 use crate::controller::leading::{Process, lead};
 use crate::health::Checks;
 use crate::leader::{self, Elector, Settings, Timing, TimingError, terms};
-use crate::own_metrics::Metrics;
+use crate::own_metrics::{Metrics, ValueExport};
 use crate::sources::{Sources, SourcesError};
 
 /// The prefix of kube's debugging variables, which can redirect the client to another API server or impersonate a user.
@@ -70,7 +70,12 @@ pub async fn run(args: Args) -> Result<(), RunError> {
     let clock = Clock::start();
     let shutdown = clock.outdated();
     cancel_on_signals(shutdown.clone()).map_err(RunError::Signals)?;
-    let (metrics, registry) = Metrics::new(&clock);
+    let (metrics, mut registry) = Metrics::new(&clock);
+    let export = ValueExport {
+        is_always_on: args.export_values,
+        file: args.export_values_file.clone(),
+    };
+    metrics.register_values(&mut registry, export);
     let (health, ready) = (Checks::default(), Checks::default());
     let config = client::config(args.kubeconfig.as_deref())?;
     let fence = Fence::closed(clock.clone());

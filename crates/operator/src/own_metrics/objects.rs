@@ -1,5 +1,5 @@
 //! The per-autoscaler gauges. They are encoded from the current state at each scrape, so that a deleted autoscaler
-//! leaves no series behind.
+//! leaves no series behind. A gauge that reveals the result of a query belongs in `values.rs`.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -93,7 +93,7 @@ pub(super) struct Objects {
 
 /// The gauge values of one autoscaler, with its UID to distinguish it from a recreated one of the same name.
 #[derive(Debug)]
-struct ObjectSeries {
+pub(super) struct ObjectSeries {
     uid: String,
     gauges: Gauges,
     conditions: Arc<[ConditionGauge]>,
@@ -157,7 +157,7 @@ impl Objects {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<ObjectName, ObjectSeries>> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, BTreeMap<ObjectName, ObjectSeries>> {
         // Poisoning can be ignored, because no update leaves the map inconsistent.
         self.series.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -193,9 +193,8 @@ impl Collector for Live {
         }
         let help = "1 for the current state of a metric's reading";
         states(gauge(&mut encoder, "reading_state", help)?, &objects)?;
-        for (name, help, number) in NUMBERS {
-            numbers(gauge(&mut encoder, name, help)?, &objects, number)?;
-        }
+        let help = "Target value that the value of a metric is compared with";
+        numbers(gauge(&mut encoder, "reading_target", help)?, &objects, |it| it.target)?;
         let help = "1 for the current status and reason of a condition";
         conditions(gauge(&mut encoder, "condition", help)?, &objects)?;
         let help = "1 for the current phase of a membership operation";
@@ -234,48 +233,9 @@ const COUNTS: [(&str, &str, Count); 4] = [
     ),
 ];
 
-type Number = fn(&ReadingGauges) -> Option<f64>;
+pub(super) type Number = fn(&ReadingGauges) -> Option<f64>;
 
-/// The name, help text and accessor of each gauge about a metric's reading.
-const NUMBERS: [(&str, &str, Number); 7] = [
-    (
-        "reading_value",
-        "Value of a metric, as it is compared with its target value. Absent if the reading has no value",
-        |reading| reading.value,
-    ),
-    (
-        "reading_target",
-        "Target value that the value of a metric is compared with",
-        |reading| reading.target,
-    ),
-    (
-        "forecast_value",
-        "Forecast of a query's total, including its margin. Absent if the metric has no forecast",
-        |reading| Some(reading.forecast.as_ref()?.total().as_f64()),
-    ),
-    (
-        "forecast_error",
-        "Median error of the forecasts of the last two hours, in the unit of the query",
-        |reading| Some(reading.forecast.as_ref()?.margin.as_f64()),
-    ),
-    (
-        "queue_waiting_jobs",
-        "Jobs that wait in the queue. Only with spec.queue",
-        |reading| Some(reading.queue.as_ref()?.waiting?.as_f64()),
-    ),
-    (
-        "queue_busy_slots",
-        "Jobs in progress, or the arrival rate times the job duration. Only with spec.queue",
-        |reading| Some(reading.queue.as_ref()?.busy?.as_f64()),
-    ),
-    (
-        "queue_job_seconds",
-        "Duration of a job, as measured or else as configured. Only with spec.queue",
-        |reading| Some(reading.queue.as_ref()?.job_seconds?.as_f64()),
-    ),
-];
-
-fn gauge<'a>(
+pub(super) fn gauge<'a>(
     encoder: &'a mut DescriptorEncoder<'_>,
     name: &'a str,
     help: &str,
@@ -303,7 +263,7 @@ fn states(mut encoder: MetricEncoder<'_>, objects: &BTreeMap<ObjectName, ObjectS
     Ok(())
 }
 
-fn numbers(
+pub(super) fn numbers(
     mut encoder: MetricEncoder<'_>,
     objects: &BTreeMap<ObjectName, ObjectSeries>,
     number: Number,

@@ -11,7 +11,7 @@ use prometheus_client::encoding::text::encode;
 use super::labels::ByOperation;
 use super::{
     ConditionGauge, EvaluationOutcome, EventOutcome, Gauges, Metrics, ObjectName, OperationGauge, ReadingGauges,
-    ScaleWriteOutcome,
+    ScaleWriteOutcome, ValueExport,
 };
 use crate::clock::Clock;
 
@@ -95,7 +95,8 @@ pub const METRIC_LABELS: [(&str, &str); 21] = [
 /// Returns all metrics, in the order of the `/metrics` output.
 pub fn metric_families() -> Result<Vec<MetricFamily>, fmt::Error> {
     let clock = Clock::start();
-    let (metrics, registry) = Metrics::new(&clock);
+    let (metrics, mut registry) = Metrics::new(&clock);
+    metrics.register_values(&mut registry, ValueExport::ALWAYS);
     record_one_of_each(&metrics);
     let mut text = String::new();
     encode(&mut text, &registry)?;

@@ -98,16 +98,16 @@ fn metric_names_and_types_are_stable() {
         "metric_autoscaler_min_replicas gauge",
         "metric_autoscaler_max_replicas gauge",
         "metric_autoscaler_reading_state gauge",
-        "metric_autoscaler_reading_value gauge",
         "metric_autoscaler_reading_target gauge",
+        "metric_autoscaler_condition gauge",
+        "metric_autoscaler_operation_phase gauge",
+        "metric_autoscaler_operation_age_seconds gauge",
+        "metric_autoscaler_reading_value gauge",
         "metric_autoscaler_forecast_value gauge",
         "metric_autoscaler_forecast_error gauge",
         "metric_autoscaler_queue_waiting_jobs gauge",
         "metric_autoscaler_queue_busy_slots gauge",
         "metric_autoscaler_queue_job_seconds gauge",
-        "metric_autoscaler_condition gauge",
-        "metric_autoscaler_operation_phase gauge",
-        "metric_autoscaler_operation_age_seconds gauge",
     ];
     assert_eq!(shown, expected);
 }
@@ -220,7 +220,8 @@ fn e97_e98_evaluation_duration_is_recorded_for_success_and_failure() {
 
 #[test]
 fn e100_deleting_an_autoscaler_removes_all_its_series() {
-    let (metrics, registry) = Metrics::new(&Clock::start());
+    let (metrics, mut registry) = Metrics::new(&Clock::start());
+    metrics.register_values(&mut registry, ValueExport::ALWAYS);
     let object = |name: &str| ObjectName {
         namespace: "shop".into(),
         name: name.into(),
@@ -280,7 +281,8 @@ fn e100_deleting_an_autoscaler_removes_all_its_series() {
 #[test]
 fn number_of_series_per_autoscaler_matches_the_documented_number() {
     let shown = |conditions: &[ConditionType], metrics: usize, operation: Option<OperationGauge>| {
-        let (shown, registry) = Metrics::new(&Clock::start());
+        let (shown, mut registry) = Metrics::new(&Clock::start());
+        shown.register_values(&mut registry, ValueExport::ALWAYS);
         let object = ObjectName {
             namespace: "shop".into(),
             name: "web".into(),

@@ -74,7 +74,7 @@ async fn every_dashboard_panel_has_data() {
     let env = TestEnv::with_prometheus("dashboard", options).await;
     env.workload("Deployment", "web", 1).await;
     env.set_load(300.0).await;
-    let operator = env.operator().await;
+    let operator = env.operator_with("operator", &["--export-values"]).await;
     env.prometheus.add_target("operator", operator.address, &[]).unwrap();
     env.autoscale("web", "Deployment", "web", "").await;
     env.autoscale("nowhere", "Deployment", "nowhere", "").await;
@@ -110,7 +110,8 @@ async fn every_dashboard_panel_has_data() {
 #[tokio::test]
 async fn dashboard_config_map_has_the_grafana_sidecar_label() {
     let rendered = Rendered::new("monitoring").await;
-    let shipped = rendered.only("ConfigMap");
+    let is_dashboard = |it: &&Value| it["metadata"]["name"] == "metric-autoscaler-dashboard";
+    let shipped = rendered.of_kind("ConfigMap").find(is_dashboard).unwrap();
     assert_eq!(shipped["metadata"]["labels"]["grafana_dashboard"], "1");
     let dashboard: Value = serde_json::from_str(shipped["data"]["metric-autoscaler.json"].as_str().unwrap()).unwrap();
     assert_eq!(dashboard["title"], "MetricAutoscaler");

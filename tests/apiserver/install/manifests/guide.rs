@@ -94,7 +94,7 @@ async fn each_documented_overlay_renders_the_expected_settings() {
         if number == 1 {
             let mounts = container["volumeMounts"].as_array().unwrap();
             let names: Vec<&Value> = mounts.iter().map(|mount| &mount["name"]).collect();
-            assert_eq!(names, ["prometheus", "api-access"]);
+            assert_eq!(names, ["prometheus", "api-access", "export-values"]);
             assert_eq!(pod["volumes"][0]["secret"]["secretName"], "prometheus-credentials");
         }
     }

@@ -120,7 +120,7 @@ async fn overlay_from_the_guide_moves_the_monitoring_objects_to_another_namespac
     )
     .unwrap();
     let rendered = Rendered::from_directory(&directory).await;
-    assert_eq!(rendered.all().len(), 3);
+    assert_eq!(rendered.all().len(), 4);
     for object in rendered.all() {
         assert_eq!(object["metadata"]["namespace"], "shop", "{}", object["kind"]);
     }

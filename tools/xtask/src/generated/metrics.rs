@@ -20,6 +20,9 @@ autoscalers. Each autoscaler has at most {SERIES_OF_AN_AUTOSCALER} series, or {S
 Schedules, a forecast, `busyPods`, `maxReplicasFrom` and `rebalance` each add one more for their condition. The series are
 removed with the autoscaler. No other series contains the name of one of your objects, and none contains a query or an address.
 
+The endpoint has no authentication. So `reading_value`, `forecast_*` and `queue_*`, which show the results of queries, are
+exported only once [monitoring is turned on](../guide/install.md#monitor-the-operator), or with `EXPORT_VALUES=true`.
+
 Durations are in seconds, sizes in bytes. A histogram has the series `_bucket`, `_sum` and `_count`.
 
 | metric | type | labels | meaning |
