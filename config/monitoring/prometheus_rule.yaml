@@ -43,15 +43,15 @@ spec:
         summary: An evaluation panicked. The autoscaler is tried again, later each time; others are not affected.
         runbook_url: docs/guide/operate.md#metricautoscalerpanicked
     - alert: MetricAutoscalerNotReady
-      # Ignores the reason, because a change from one failure to another is not a recovery. With
-      # readyPolicy: IgnoreMetrics, an autoscaler without a usable metric is Ready.
+      # Ignores the reason, because a change from one failure to another is not a recovery. By default,
+      # an autoscaler without a usable metric is Ready.
       expr: >-
         max by (namespace, name) (metric_autoscaler_condition{type="Ready", status!="True"}
         or metric_autoscaler_condition{type="Ready", reason="NoUsableMetric"}) == 1
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: '{{ $labels.namespace }}/{{ $labels.name }} is not Ready; kubectl describe shows why.'
+        summary: '{{ $labels.namespace }}/{{ $labels.name }} is not Ready, or has no usable metric; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
     - alert: MetricAutoscalerContended
       # The autoscaler turns Ready soon after each conflict, so the range must span several conflicts.

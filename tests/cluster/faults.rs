@@ -129,11 +129,11 @@ async fn no_scale_down_while_prometheus_is_unavailable() {
         })
         .await;
         ns.load(400.0).await;
-        ns.wait_condition("web", "Ready", "True").await;
+        ns.wait_condition("web", "ScalingActive", "True").await;
 
         scale_prometheus(ns, "0").await;
         ns.set_load_without_waiting(100.0);
-        ns.wait_condition("web", "Ready", "False").await;
+        ns.wait_condition("web", "ScalingActive", "False").await;
         let leader = installation.leader().await;
         installation.wait_evaluations(&leader, 3).await;
         assert_eq!(

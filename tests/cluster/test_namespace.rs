@@ -184,6 +184,7 @@ impl TestNamespace {
         self.workload("StatefulSet", "web", 1).await;
         self.autoscale("StatefulSet", "web").await;
         self.wait_ready("StatefulSet", "web", hundreds).await;
+        self.wait_condition("web", "ScalingActive", "True").await;
         self.wait_condition("web", "Ready", "True").await;
     }
 

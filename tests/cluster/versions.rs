@@ -52,6 +52,7 @@ async fn upgrade_and_rollback_cause_no_extra_scaling() {
         ns.wait_ready("StatefulSet", "web", 6).await;
         ns.load(200.0).await;
         ns.wait_ready("StatefulSet", "web", 2).await;
+        ns.wait_condition("web", "ScalingActive", "True").await;
         ns.wait_condition("web", "Ready", "True").await;
         assert_eq!(ns.written_replicas("web"), [3, 5, 4, 6, 2]);
         ns.installation.install().await;

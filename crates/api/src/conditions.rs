@@ -17,9 +17,9 @@ use crate::status::{MAX_CONDITION_MESSAGE, MetricAutoscalerStatus};
 /// The type of a status condition. The variants are in the order in which the status lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConditionType {
-    /// The spec is valid, the target exists, no other autoscaler scales it, and at least one metric can be read.
-    /// `readyPolicy: IgnoreMetrics` waives the last of these. Normally True. `kubectl wait`, Helm 4, Argo CD and Flux
-    /// check this condition.
+    /// The spec is valid, the target exists, and no other autoscaler scales it. With `readyPolicy: RequireMetrics`, at
+    /// least one metric must also be usable. Normally True. `kubectl wait`, Helm 4, Argo CD and Flux check this
+    /// condition.
     Ready,
     /// The operator computes the replica count from the metrics. Normally True.
     ScalingActive,
@@ -70,7 +70,7 @@ impl ConditionType {
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Ready => {
-                "The spec is valid, the target exists, nothing else scales it, and at least one metric can be read. No metric is needed during a pause, or with readyPolicy: IgnoreMetrics."
+                "The spec is valid, the target exists, and nothing else scales it. With readyPolicy: RequireMetrics, at least one metric must also be usable, except during a pause. Only then does Ready have the reason of an unusable metric."
             }
             Self::ScalingActive => "The operator computes the number of replicas from the metrics.",
             Self::AbleToScale => "The operator can read and write the replicas of the target.",

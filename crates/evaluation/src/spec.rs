@@ -52,7 +52,7 @@ pub struct CompiledSpec {
     pub queue: Option<Arc<QueuePolicy>>,
     /// Whether `spec.ownerCheck` is `Disabled`.
     pub ignores_owner: bool,
-    /// Whether `spec.readyPolicy` is `IgnoreMetrics`.
+    /// Whether `spec.readyPolicy` is `IgnoreMetrics`, which is the default.
     pub is_ready_without_metrics: bool,
     /// Whether the operator may skip the wake check (R25).
     pub is_trusted_to_wake: bool,
@@ -148,7 +148,7 @@ impl CompiledSpec {
             cap: cap.map(Arc::new),
             queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
-            is_ready_without_metrics: spec.ready_policy == Some(ReadyPolicy::IgnoreMetrics),
+            is_ready_without_metrics: spec.ready_policy != Some(ReadyPolicy::RequireMetrics),
             is_trusted_to_wake: spec.is_trusted_to_wake(),
             interval,
             notes: clamped.into_iter().collect(),
@@ -173,7 +173,7 @@ impl CompiledSpec {
             cap: None,
             queue: None,
             ignores_owner: false,
-            is_ready_without_metrics: false,
+            is_ready_without_metrics: true,
             is_trusted_to_wake: false,
         }
     }

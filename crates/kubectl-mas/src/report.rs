@@ -205,7 +205,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
             .find(|condition| condition.type_ == of.as_str())
     };
     let is_joining = find(ConditionType::MembershipStable).is_some_and(|it| it.reason == reason::MEMBER_JOINING);
-    // With `readyPolicy: IgnoreMetrics`, `Ready` is True.
+    // By default, `Ready` is True without a usable metric.
     if find(ConditionType::Ready).is_some_and(|ready| ready.reason == reason::NO_USABLE_METRIC)
         && let Some(active) = find(ConditionType::ScalingActive)
     {

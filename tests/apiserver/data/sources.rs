@@ -33,7 +33,8 @@ impl TestEnv {
     }
 
     async fn wait_without_source(&self, name: &str) -> String {
-        self.wait_summary(name, "Ready", "False", "SourceNotConfigured").await
+        self.wait_summary(name, "ScalingActive", "False", "SourceNotConfigured")
+            .await
     }
 }
 
@@ -141,7 +142,8 @@ async fn r27_hanging_source_does_not_block_other_sources() {
     for name in ["away", "here"] {
         env.autoscale_from(name, Some(name), &env.load()).await;
     }
-    env.wait_condition("away", "Ready", "False", "SourceTimeout").await;
+    env.wait_condition("away", "ScalingActive", "False", "SourceTimeout")
+        .await;
     env.wait_wanted("Deployment", "here", 3).await;
     assert_eq!(env.replicas("Deployment", "away").await, 1);
     for (name, has_answered) in [("here", true), ("away", false)] {

@@ -264,7 +264,9 @@ async fn r25_series_that_ended_with_the_last_pod_raise_a_warning(
     let events = env.typed("get events --field-selector=type=Warning", "").await.unwrap();
     if warns {
         assert_mentions(&events, &["MetricMissing"]);
-        let message = env.wait_condition("web", "Ready", "False", "MetricMissing").await;
+        let message = env
+            .wait_condition("web", "ScalingActive", "False", "MetricMissing")
+            .await;
         assert_mentions(&message, &["lag", "last pod", "minReplicas: 1"]);
         env.edit("web", json!({"spec": {"minReplicas": 1}})).await;
         env.wait_wanted("StatefulSet", "web", 1).await;

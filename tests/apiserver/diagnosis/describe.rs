@@ -142,7 +142,8 @@ async fn describe_shows_since_when_the_source_is_unavailable() {
     let env = TestEnv::new("down").await;
     let _operator = settled(&env, "").await;
     env.proxy.inject(Fault::status(503));
-    env.wait_condition("web", "Ready", "False", "SourceUnavailable").await;
+    env.wait_condition("web", "ScalingActive", "False", "SourceUnavailable")
+        .await;
     let text = env.describe("web").await;
     let since = text.field("Since");
     text.assert_line(&["Summary:", " 3: ", "metric load", "HTTP 503", "since "]);

@@ -35,7 +35,8 @@ async fn each_action_logs_one_json_line_without_tokens_or_queries() {
     env.apply_autoscaler("broken", "Deployment", "api", &broken).await;
     env.wait_replicas("Deployment", "web", 3).await;
     env.wait_condition("lost", "Ready", "False", "TargetNotFound").await;
-    env.wait_condition("broken", "Ready", "False", "QueryRefused").await;
+    env.wait_condition("broken", "ScalingActive", "False", "QueryRefused")
+        .await;
 
     let lines = lines(&env, "json");
     let scaled: Vec<&Value> = lines.iter().filter(|line| line.get("to").is_some()).collect();

@@ -22,10 +22,10 @@ use crate::test_env::{TestEnv, assert_mentions};
 
 const RELEASE: &str = "sed -i 's/image: none/image: newer/' web.yaml";
 
-/// Adds an autoscaler to git, with the guide's `readyPolicy`. Returns the commit's ID.
+/// Adds an autoscaler to git. Returns the commit's ID.
 async fn add_autoscaler(application: &Application, edit: &str) -> String {
     let env = &application.env;
-    let mut spec = spec_of(&marked("ready-policy"), &env.namespace);
+    let mut spec = json!({});
     spec["metrics"] = json!([{"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
     spec["behavior"] = json!({
         "scaleUp": {"policies": [{"type": "Pods", "value": 10, "periodSeconds": 1}]},
@@ -197,7 +197,7 @@ async fn r22_members_with_ignored_replicas_scale_once_a_user_has_added_a_replica
     let env = &application.env;
     env.wait_replicas("StatefulSet", "web", 2).await;
     let operator = env.operator().await;
-    let mut spec = spec_of(&marked("ready-policy"), &env.namespace);
+    let mut spec = json!({});
     spec["metrics"] = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
     spec["membership"] = json!({"profileName": "vernemq"});
     application.write("autoscaler.yaml", &env.beta("StatefulSet", "web", spec));

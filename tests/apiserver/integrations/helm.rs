@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use acceptance::docs::marked;
+use acceptance::docs::{marked, spec_of};
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -94,6 +94,25 @@ async fn runbooks_work_with_helm_and_a_deleted_namespace_fails_no_upgrade() {
 
 #[tokio::test]
 #[ignore = "needs its own network: make test-integrations"]
+async fn install_that_waits_succeeds_for_a_service_without_series() {
+    let env = on_own_plane("helm-new").await;
+    let _operator = env.operator().await;
+    env.shell("mkdir -p chart/templates; printf 'apiVersion: v2\\nname: web\\nversion: 1.0.0' >chart/Chart.yaml")
+        .await;
+    let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
+    let manifests = [
+        env.workload_manifest("Deployment", "web", 1)
+            .replace("  replicas: 1\n", ""),
+        env.beta("Deployment", "web", json!({"metrics": metrics})),
+    ];
+    fs::write(env.directory.join("chart/templates/web.yaml"), manifests.join("---\n")).unwrap();
+    env.shell("helm install web ./chart --wait").await;
+    env.wait_condition("web", "ScalingActive", "False", "MetricMissing")
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
 async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa() {
     let env = on_own_plane("helm-wait").await;
     let _operator = env.operator().await;
@@ -114,14 +133,14 @@ async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa()
 
     let metrics = json!([{"prometheus": {"query": env.load()}, "target": {"averageValue": 100}}]);
     let mut spec = json!({"metrics": metrics, "mode": "DryRun"});
-    write("autoscaler.yaml", &env.beta("Deployment", "web", spec.clone()));
+    let mut requiring = spec_of(&marked("ready-policy"), &env.namespace);
+    json_patch::merge(&mut requiring, &spec);
+    write("autoscaler.yaml", &env.beta("Deployment", "web", requiring));
     let failure = env.shell("! helm upgrade web ./chart --wait --timeout 8s 2>&1").await;
     assert_mentions(&failure, &["MetricAutoscaler"]);
     env.shell("helm upgrade web ./chart --wait=legacy").await;
 
     let upgrade = marked("helm-switch-over").remove(0);
-    let policy: Value = serde_saphyr::from_str(&marked("ready-policy")[0]).unwrap();
-    json_patch::merge(&mut spec, &policy["spec"]);
     write("autoscaler.yaml", &env.beta("Deployment", "web", spec.clone()));
     env.shell(&upgrade).await;
 

@@ -153,7 +153,7 @@ async fn wait_all_ready(env: &TestEnv, count: u32) {
 
 fn is_ready(autoscaler: &MetricAutoscaler) -> bool {
     let conditions = autoscaler.status.iter().flat_map(|status| &status.conditions);
-    conditions
-        .into_iter()
-        .any(|condition| condition.type_ == "Ready" && condition.status == "True")
+    conditions.into_iter().any(|condition| {
+        condition.type_ == "Ready" && condition.status == "True" && condition.reason != "NoUsableMetric"
+    })
 }

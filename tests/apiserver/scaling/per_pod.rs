@@ -221,7 +221,9 @@ async fn r10_replica_count_is_kept_if_one_pod_has_two_series() {
         .await;
     let _operator = env.operator().await;
     autoscale(&env, "StatefulSet", "web", "").await;
-    let message = env.wait_summary("web", "Ready", "False", "MetricTooManySeries").await;
+    let message = env
+        .wait_summary("web", "ScalingActive", "False", "MetricTooManySeries")
+        .await;
     assert_mentions(&message, &["2", "web-0"]);
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
 }

@@ -111,7 +111,9 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
         let message = env.wait_condition(name, "Ready", "False", "InvalidSpec").await;
         assert!(message.starts_with(field), "{message}");
     }
-    let summary = env.wait_summary("later", "Ready", "False", "UnknownMetricKind").await;
+    let summary = env
+        .wait_summary("later", "ScalingActive", "False", "UnknownMetricKind")
+        .await;
     assert_mentions(&summary, &["load"]);
     // Fixing the spec is enough for the autoscaler to be evaluated.
     env.edit("crossed", json!({"spec": {"minReplicas": 1}})).await;

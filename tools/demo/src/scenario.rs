@@ -118,7 +118,7 @@ async fn install(cluster: &Cluster) -> Result<()> {
         }
         Ok(())
     });
-    step("kubectl wait --for=condition=Ready mas --all", ready).await?;
+    step("kubectl wait --for=condition=ScalingActive mas --all", ready).await?;
     let query = format!(
         "sum(metric_autoscaler_current_replicas{{name!='etcd'}} offset 1s) == {}",
         BROKERS.replica_range.0 + APP.replica_range.0

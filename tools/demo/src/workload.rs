@@ -66,8 +66,14 @@ impl Observation {
         Some(last.as_str()?.split_once(": ")?.1)
     }
 
-    /// Returns the message of the Ready condition if that condition is not True.
+    /// Returns the message of the Ready condition if that condition is not True, or else why no metric is usable.
     pub(crate) fn error(&self) -> Option<&str> {
+        if self
+            .message(|it| it["type"] == "Ready" && it["reason"] == "NoUsableMetric")
+            .is_some()
+        {
+            return self.message(|it| it["type"] == "ScalingActive");
+        }
         self.message(|it| it["type"] == "Ready" && it["status"] != "True")
     }
 

@@ -59,11 +59,11 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         "the reason of Ready",
-        "The status or the reason of Ready has changed. The event is Normal if the status is True, otherwise Warning.",
+        "The status or the reason of Ready has changed, except to NoUsableMetric. The event is Normal if the status is True, otherwise Warning.",
     ),
     (
         "the reason of ScalingActive",
-        "No metric is usable, and readyPolicy is IgnoreMetrics. Always a Warning.",
+        "No metric is usable. Always a Warning. With readyPolicy: RequireMetrics, it is the event of Ready.",
     ),
     (FAILED_UPDATE_SCALE, "The operator could not write the replicas."),
     (
@@ -277,7 +277,7 @@ reasons! {
     SCALE_DOWN_LIMITED_BY_METRIC = "ScaleDownLimitedByMetric", LIMITED,
         "Check the readiness and the up series of the target's pods. If some pods are unready on purpose, set dataChecks: Disabled on the metric.";
     /// No metric can be used, so the operator does not know how many replicas are needed. The target does not scale up
-    /// or down. `Ready` has this reason only with readyPolicy: IgnoreMetrics.
+    /// or down. `Ready` has this reason unless readyPolicy is RequireMetrics, and `ScalingActive` has the cause.
     NO_USABLE_METRIC = "NoUsableMetric", &[(ScalingLimited, True), (Ready, True)],
         "Fix the metrics. status.summary says what is wrong with them. To guarantee a minimum replica count \
          meanwhile, set spec.fallback.";

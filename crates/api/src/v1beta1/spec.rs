@@ -141,9 +141,9 @@ pub struct Spec {
     /// docs/guide/vernemq.md. Default: only the clients of a leaving member are moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<Rebalance>,
-    /// Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for that condition, so set
-    /// IgnoreMetrics if the autoscaler is part of an application's release. A Prometheus outage, or a new service
-    /// without series, then does not fail the release. Scaling is the same with both values. Default RequireMetrics.
+    /// Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for that condition. So with
+    /// RequireMetrics, a Prometheus outage or a new service without series fails the application's release. Scaling is
+    /// the same with both values. Default IgnoreMetrics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_policy: Option<ReadyPolicy>,
 }

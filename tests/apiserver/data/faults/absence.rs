@@ -165,7 +165,7 @@ async fn r4_empty_result_is_not_read_as_zero_for_one_lookback_after_an_outage() 
     let outage = workload.inject_where(|_| true, Fault::status(503));
     let unavailable = workload
         .env
-        .wait_condition(workload.name, "Ready", "False", "SourceUnavailable");
+        .wait_condition(workload.name, "ScalingActive", "False", "SourceUnavailable");
     unavailable.await;
     workload.env.exporter.remove(&workload.series(""));
     let back = Instant::now();

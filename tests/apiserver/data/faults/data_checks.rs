@@ -98,7 +98,7 @@ async fn r4_empty_result_is_not_read_as_zero_while_ready_pods_are_not_scraped() 
     let _operator = env.operator().await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     exporter.clear();
-    let message = env.wait_summary("web", "Ready", "False", "MetricMissing").await;
+    let message = env.wait_summary("web", "ScalingActive", "False", "MetricMissing").await;
     // The message counts the 2 pods that are not scraped.
     assert_mentions(&message, &["2", "pods"]);
 }
@@ -136,7 +136,7 @@ async fn r4_or_vector_zero_does_not_count_as_idle_while_a_scrape_fails() {
         .await;
 
     exporter.fail(true);
-    let message = env.wait_summary("web", "Ready", "False", "MetricMissing").await;
+    let message = env.wait_summary("web", "ScalingActive", "False", "MetricMissing").await;
     assert_mentions(&message, &[r#"{job="queue""#]);
     // A short outage keeps the idle time, but no scale to zero is due.
     for _ in 0..5 {

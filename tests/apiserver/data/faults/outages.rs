@@ -85,7 +85,7 @@ async fn r14_fallback_starts_after_its_delay_and_ends_with_a_cooldown() {
     assert_mentions(&message, &["fallback.minReplicas", "5"]);
     workload
         .env
-        .wait_condition(workload.name, "Ready", "False", "SourceUnavailable")
+        .wait_condition(workload.name, "ScalingActive", "False", "SourceUnavailable")
         .await;
     let status = workload.status().await;
     let (since, scaled_up) = (

@@ -248,7 +248,7 @@ impl SteadyWorkload {
     /// metric has the reading `class`, and that its message and the event mention `terms`.
     pub(super) async fn wait_unusable(&self, reason: &str, class: &str, terms: &[&str]) {
         for (condition, status, reason) in [
-            ("Ready", "False", reason),
+            ("Ready", "True", "NoUsableMetric"),
             ("ScalingActive", "False", reason),
             ("ScalingLimited", "True", "NoUsableMetric"),
         ] {

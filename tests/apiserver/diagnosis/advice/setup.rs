@@ -70,7 +70,9 @@ async fn status_says_that_the_source_refused_the_connection_and_names_its_settin
     env.create_workload("Deployment", "web", 1).await;
     env.autoscale("web", "Deployment", "web", "").await;
     let _operator = env.operator().await;
-    let message = env.wait_condition("web", "Ready", "False", "SourceUnreachable").await;
+    let message = env
+        .wait_condition("web", "ScalingActive", "False", "SourceUnreachable")
+        .await;
     assert!(message.starts_with("metric load "), "{message}");
     assert_mentions(&message, &["refused", "PROMETHEUS_URL"]);
 }

@@ -103,7 +103,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web is not Ready; kubectl describe shows why.'
+        summary: 'shop/web is not Ready, or has no usable metric; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
   - {alertname: MetricAutoscalerNotReady, eval_time: 25m}
 - name: an autoscaler stays unready while the reason changes
@@ -120,7 +120,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web is not Ready; kubectl describe shows why.'
+        summary: 'shop/web is not Ready, or has no usable metric; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: an autoscaler is Ready without a usable metric
   interval: 1m
@@ -133,7 +133,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web is not Ready; kubectl describe shows why.'
+        summary: 'shop/web is not Ready, or has no usable metric; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: the check for conflicting autoscalers never completes
   interval: 1m
@@ -147,7 +147,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: shop, name: web}
       exp_annotations:
-        summary: 'shop/web is not Ready; kubectl describe shows why.'
+        summary: 'shop/web is not Ready, or has no usable metric; kubectl describe shows why.'
         runbook_url: docs/guide/operate.md#metricautoscalernotready
 - name: one target is contended every twelve minutes, and another only once
   interval: 1m

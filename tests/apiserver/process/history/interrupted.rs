@@ -185,7 +185,8 @@ async fn outdated_status_is_corrected_even_if_the_response_to_its_write_was_lost
     gated.wait_for_a_write().await;
     network.black_hole();
     gated.open();
-    env.wait_condition("web", "Ready", "False", "SourceUnavailable").await;
+    env.wait_condition("web", "ScalingActive", "False", "SourceUnavailable")
+        .await;
     // The source recovers, so the true status again equals the last one that the operator knows to be stored.
     env.proxy.clear();
     eventually("the write times out", DEADLINE, || async {

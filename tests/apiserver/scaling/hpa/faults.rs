@@ -33,7 +33,7 @@ async fn r26_pods_without_a_usable_cpu_sample_do_not_count_as_idle() {
         pod.age = Duration::from_mins(4);
     }
     env.serve(move |_| Answer::Usage(old.clone()));
-    let summary = env.wait_summary("web", "Ready", "False", "MetricStale").await;
+    let summary = env.wait_summary("web", "ScalingActive", "False", "MetricStale").await;
     assert_mentions(&summary, &["180"]);
     operator.wait_evaluations(2).await;
     assert_eq!(env.replicas("StatefulSet", "web").await, 6);
@@ -66,7 +66,7 @@ async fn r26_container_without_a_cpu_request_is_reported() {
     env.workload("StatefulSet", "web", 1).await;
     let _operator = env.operator().await;
     env.create(&env.beta("StatefulSet", "web", cpu())).await;
-    let summary = env.wait_summary("web", "Ready", "False", "QueryRefused").await;
+    let summary = env.wait_summary("web", "ScalingActive", "False", "QueryRefused").await;
     assert_mentions(&summary, &["main", "web-0", "cpu"]);
 }
 
@@ -92,7 +92,7 @@ async fn r26_each_adapter_failure_has_its_own_reason_and_advice(
         json!({"external": {"metric": {"name": "queue"}, "target": {"averageValue": 1}}, "whenMissing": "Zero"});
     env.create(&env.beta("Deployment", "web", json!({"metrics": [metric]})))
         .await;
-    let summary = env.wait_summary("web", "Ready", "False", reason).await;
+    let summary = env.wait_summary("web", "ScalingActive", "False", reason).await;
     assert_mentions(&summary, terms);
     let status = serde_json::to_string(&env.status("web").await).unwrap();
     assert!(

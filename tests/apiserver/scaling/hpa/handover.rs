@@ -38,11 +38,11 @@ async fn after_replacing_another_autoscaler_only_scale_down_waits_for_the_stabil
 
     env.typed(&format!("delete {kind} theirs"), "").await.unwrap();
     let deleted = Instant::now();
-    let began = env.wait_status("web", "the autoscaler is Ready", |status| {
+    let began = env.wait_status("web", "the autoscaler is active", |status| {
         let ready = status
             .conditions
             .iter()
-            .find(|found| found.type_ == "Ready" && found.status == "True")?;
+            .find(|found| found.type_ == "ScalingActive" && found.status == "True")?;
         Some((ready.last_transition_time.0, status.last_scale_time.clone()))
     });
     let (began, scaled) = began.await;

@@ -43,7 +43,7 @@ async fn r26_autoscalers_in_one_namespace_share_one_request_for_cpu_usage() {
         .args(["--lease-namespace=default", "--min-interval=1"]);
     let operator = Operator::spawn(spec).unwrap();
     eventually_slowly("all are measured", TIMEOUT, || async {
-        let ready = r#"type="Ready",status="True""#;
+        let ready = r#"type="Ready",status="True",reason="ValidMetricFound""#;
         operator.metric("metric_autoscaler_condition", ready).await >= f64::from(count)
     })
     .await;

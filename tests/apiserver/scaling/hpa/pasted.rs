@@ -98,7 +98,9 @@ async fn v1alpha1_object_can_switch_to_unnamed_metrics_with_client_or_server_sid
             .await;
         }
         env.typed(apply, &env.beta("Deployment", name, cpu())).await.unwrap();
-        let summary = env.wait_summary(name, "Ready", "False", "SourceNotConfigured").await;
+        let summary = env
+            .wait_summary(name, "ScalingActive", "False", "SourceNotConfigured")
+            .await;
         assert_mentions(&summary, &["cpu", "metrics.k8s.io", "metrics-server"]);
         // The operator's status writes must not have taken ownership of any spec field.
         env.typed(

@@ -91,8 +91,7 @@ async fn r10_status_explains_why_no_pods_of_a_custom_resource_were_found(
     } else {
         "PodsUnknown"
     };
-    for condition in ["Ready", "ScalingActive"] {
-        assert_mentions(&env.wait_summary("mq", condition, "False", reason).await, terms);
-    }
+    assert_mentions(&env.wait_summary("mq", "ScalingActive", "False", reason).await, terms);
+    env.wait_condition("mq", "Ready", "True", "NoUsableMetric").await;
     assert_eq!(env.replicas("Broker", "mq").await, 2);
 }

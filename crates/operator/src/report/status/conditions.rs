@@ -3,7 +3,7 @@
 //! Each message has its own subject, so that `kubectl describe` is easy to scan:
 //! - `Ready`: whether the autoscaler works and, if not, the cause and the remedy. Events and GitOps tools show this
 //!   message alone.
-//! - `ScalingActive`: which metrics are usable.
+//! - `ScalingActive`: which metrics are usable. If none is and `Ready` stays True, the cause and the remedy.
 //! - `AbleToScale`: the stabilization window, or the result of the last scale write.
 //! - `ScalingLimited`: the limit that applies.
 //!
@@ -55,12 +55,16 @@ pub(crate) struct ConditionChange {
 impl ConditionChange {
     /// Returns the conditions in `after` whose status or reason differs from `before`.
     pub(crate) fn between(before: &ConditionStates, after: &[Condition]) -> Vec<Self> {
-        let changed = |condition: &&Condition| !before.contains(condition);
         let named = |condition: &Condition| ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
         let good = |condition: &Condition, of: ConditionType| condition.status == of.good().as_str();
         let ready = after
             .iter()
             .find(|condition| named(condition) == Some(ConditionType::Ready));
+        // `ScalingActive` reports the cause of `NoUsableMetric`, even if another problem of `Ready` has hidden it so far.
+        let lacks_metrics = ready.is_some_and(|it| it.reason == reason::NO_USABLE_METRIC && !before.contains(it));
+        let changed = |condition: &&Condition| {
+            !before.contains(condition) || lacks_metrics && named(condition) == Some(ConditionType::ScalingActive)
+        };
         let change = |condition: &Condition| {
             let (name, good, causes_event) = if let Some(of) = named(condition) {
                 (of.as_str(), good(condition, of), causes_event(of, condition, ready))
@@ -86,7 +90,7 @@ impl ConditionChange {
 /// write has its own event. Other limits cause none, because they vary with the load.
 fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Condition>) -> bool {
     match of {
-        ConditionType::Ready => true,
+        ConditionType::Ready => condition.reason != reason::NO_USABLE_METRIC,
         // The reason `NotProbed` causes no event, because it usually ends at the next membership check.
         ConditionType::MembershipHealthy => condition.reason != reason::NOT_PROBED,
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
@@ -95,7 +99,7 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
             ready.is_some_and(|ready| ready.status == Status::True.as_str())
                 && LIMITED_BY_METRIC.contains(&condition.reason.as_str())
         }
-        // With `readyPolicy: IgnoreMetrics`, the event of `Ready` is not a warning.
+        // `Ready` is True without a usable metric, so this warning takes the place of its event.
         ConditionType::ScalingActive => ready.is_some_and(|ready| ready.reason == reason::NO_USABLE_METRIC),
         // The phases of an operation have their own events.
         ConditionType::MembershipStable => needs_attention(&condition.reason),
@@ -188,7 +192,7 @@ fn ready(decided: &Decided, summary: &Summary) -> Finding {
         ),
         Some(_) if decided.seen.spec.is_ready_without_metrics => working(
             reason::NO_USABLE_METRIC,
-            "readyPolicy is IgnoreMetrics, so the autoscaler is Ready without a usable metric; see the ScalingActive condition",
+            "the autoscaler waits for a usable metric; see the ScalingActive condition",
         ),
         Some(reason) => (Status::False, reason, no_usable_metric(decided)),
         None if decided.seen.mode == Mode::DryRun => unless_suspicious(

@@ -73,7 +73,8 @@ fn unreadable_metric_is_reported_with_cause_and_start_time() {
     let reading = Reading::Failed(Failure::of(FailureClass::Unavailable).with_status(503));
     let acted = held(decided(&mut autoscaler, reading.clone(), at(1)));
     let status = after(&autoscaler, &acted, at(1));
-    assert_eq!(reason_of(&status, "Ready"), pair("False", "SourceUnavailable"));
+    assert_eq!(reason_of(&status, "Ready"), pair("True", "NoUsableMetric"));
+    assert_eq!(reason_of(&status, "ScalingActive"), pair("False", "SourceUnavailable"));
     assert_eq!(reason_of(&status, "ScalingLimited"), pair("True", "NoUsableMetric"));
     let metric = &status.current_metrics[0];
     assert_eq!(metric.reading, "Failed");

@@ -45,8 +45,8 @@ impl Steady {
         writes
     }
 
-    fn ready(&self) -> String {
-        reason_of(&self.autoscaler.status.accepted(), "Ready").0
+    fn scaling_active(&self) -> String {
+        reason_of(&self.autoscaler.status.accepted(), "ScalingActive").0
     }
 }
 
@@ -70,7 +70,7 @@ async fn r29_bad_reading_is_reported_after_two_short_intervals_or_at_once_with_a
 ) {
     let mut steady = Steady::every(seconds).await;
     assert_eq!(steady.writes([MISSING; 3]).await[..2], writes[..2]);
-    assert_eq!(steady.ready(), "False");
+    assert_eq!(steady.scaling_active(), "False");
     let since = steady.autoscaler.status.accepted().current_metrics[0].since.clone();
     assert_eq!(
         since,
@@ -78,7 +78,7 @@ async fn r29_bad_reading_is_reported_after_two_short_intervals_or_at_once_with_a
         "`since` is when the reading turned bad, not when it was reported"
     );
     assert_eq!(steady.writes([fresh("300")]).await, writes[2..]);
-    assert_eq!(steady.ready(), "True");
+    assert_eq!(steady.scaling_active(), "True");
 }
 
 #[tokio::test(start_paused = true)]
@@ -88,5 +88,5 @@ async fn r29_unwritten_history_is_stored_when_leadership_ends() {
     flush(&steady.context, &mut steady.autoscaler).await;
     let stored = steady.server.object("web")["status"]["history"].to_string();
     assert!(stored.contains("b@45000=load"), "{stored}");
-    assert!(steady.autoscaler.status.is_flushed() && steady.ready() == "True");
+    assert!(steady.autoscaler.status.is_flushed() && steady.scaling_active() == "True");
 }
