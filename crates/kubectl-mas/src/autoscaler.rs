@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::convert::{self, Draft, Effect, Note};
+use crate::keda_fields::{flag, optional};
 use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::{Setting, field};
@@ -40,7 +41,8 @@ pub(crate) struct Autoscaler {
 impl Autoscaler {
     pub(crate) fn from_manifest(manifest: &Manifest) -> Result<Self> {
         let [namespace, kind, name] = manifest.identity().map(str::to_owned);
-        let mut draft = convert::draft(&manifest.object).unwrap_or_else(|| checked(manifest.object.clone()))?;
+        let mut draft = convert::draft(&with_keda_defaults(&manifest.object))
+            .unwrap_or_else(|| checked(manifest.object.clone()))?;
         if kind != KIND {
             // Every real HPA field can be converted, so an unknown one is a typo.
             draft
@@ -187,6 +189,22 @@ impl Autoscaler {
             notes,
         })
     }
+}
+
+/// Returns a copy in which each Prometheus trigger states KEDA's default for an empty result. `convert` does not carry
+/// that default over, but `replay` and `lint` describe what KEDA does.
+fn with_keda_defaults(object: &Value) -> Value {
+    let mut object = object.clone();
+    let triggers = object.pointer_mut("/spec/triggers").and_then(Value::as_array_mut);
+    for trigger in triggers.into_iter().flatten() {
+        if optional(trigger, "type").is_some_and(|kind| kind == "prometheus")
+            && flag(&trigger["metadata"], "ignoreNullValues").is_none()
+            && let Some(metadata) = trigger["metadata"].as_object_mut()
+        {
+            metadata.insert("ignoreNullValues".to_owned(), "true".into());
+        }
+    }
+    object
 }
 
 fn checked(object: Value) -> Result<Draft> {

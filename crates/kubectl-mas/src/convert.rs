@@ -28,6 +28,9 @@ const ZERO_RISK: &str = "convert wrote whenMissing: Zero and whenNaN: Zero to ma
     Thanos, Mimir or another store that several scrapers write to, a dead scraper then reads as no load, and the target \
     scales down: for such a store, delete both fields";
 
+const EMPTY_RESULT: &str = "an empty result keeps the replicas, whereas KEDA reads it as 0: add whenMissing: Zero to a \
+    metric only if its series disappear when there is no load";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     #[command(flatten)]
@@ -130,8 +133,8 @@ struct Converter<'a> {
     seen: Vec<Value>,
     /// The note on the dry run. It is the same for all objects, so it is printed once.
     dry_run: Option<String>,
-    /// Whether a query has got `whenMissing: Zero`.
-    has_zero: bool,
+    /// The notes on empty results, which are printed once too.
+    empty_results: BTreeSet<&'static str>,
     out: CommandOutput,
 }
 
@@ -249,8 +252,13 @@ impl Converter<'_> {
                 self.out.warnings.push(format!("{about}: {text}"));
             }
         }
-        let mut metrics = draft.object["spec"]["metrics"].as_array().into_iter().flatten();
-        self.has_zero |= metrics.any(|it| it["prometheus"].is_object() && it["whenMissing"] == "Zero");
+        // `whenNaN: Zero` marks the queries whose empty result KEDA reads as 0.
+        let metrics = draft.object["spec"]["metrics"].as_array().into_iter().flatten();
+        for metric in metrics.filter(|it| it["whenNaN"] == "Zero") {
+            let is_zero = metric["whenMissing"] == "Zero";
+            self.empty_results
+                .insert(if is_zero { ZERO_RISK } else { EMPTY_RESULT });
+        }
         yaml::write(&draft.object, &draft.notes)
     }
 
@@ -281,9 +289,9 @@ impl Converter<'_> {
     }
 
     fn finish(mut self) -> CommandOutput {
-        if self.has_zero {
-            self.out.warnings.push(ZERO_RISK.to_owned());
-        }
+        self.out
+            .warnings
+            .extend(self.empty_results.into_iter().map(str::to_owned));
         self.out.warnings.extend(self.dry_run);
         let missing = self
             .filter

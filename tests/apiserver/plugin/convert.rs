@@ -57,7 +57,10 @@ async fn converted_triggers_return_the_value_that_keda_computes() {
     let operands = [
         query("a", "redis_key_size # why"),
         query("b", "rabbitmq_queue_messages_ready"),
-        query("c", "nothing"),
+        patched(
+            query("c", "nothing"),
+            &json!({"metadata": {"ignoreNullValues": "true"}}),
+        ),
         query("d", "redis_key_size * 0 / 0"),
     ];
     let formula = json!({"scalingModifiers": {"formula": "(a + b + c + d) / 2", "target": "1"}});
@@ -196,5 +199,56 @@ async fn r25_convert_and_lint_warn_of_a_manifest_with_zero_replicas() {
             (0, is_warned),
             "{findings}{errors}"
         );
+    }
+}
+
+/// The series `own` has a load for 8 pods until it ends, and `foreign` never exists. The autoscaler `on-request` follows
+/// the advice of `convert`, and shows that the others have had the time to scale down.
+#[tokio::test]
+async fn converted_scaled_object_keeps_its_pods_when_its_series_end_or_are_elsewhere() {
+    let env = TestEnv::with_prometheus("convert-empty", PrometheusOptions::default()).await;
+    env.exporter.set("own", 800.0);
+    env.exporter.set("idle", 0.0);
+    env.prometheus.wait_for("own", |_| true).await;
+    let trigger = |name: &str| json!({"type": "prometheus", "name": name, "metadata": {"query": format!("sum({name})"), "threshold": "100"}});
+    let formula = json!({"scalingModifiers": {"formula": "own + idle", "target": "100"}});
+    let cases = [
+        ("ended", json!({"triggers": [trigger("own")]})),
+        ("elsewhere", json!({"triggers": [trigger("foreign")]})),
+        (
+            "formula",
+            json!({"triggers": [trigger("own"), trigger("idle")], "advanced": formula}),
+        ),
+        ("on-request", json!({"triggers": [trigger("own")]})),
+    ];
+    for (name, spec) in cases {
+        let spec = patched(
+            spec,
+            &json!({"scaleTargetRef": {"name": name}, "minReplicaCount": 1, "pollingInterval": 1}),
+        );
+        let object = json!({"kind": "ScaledObject", "metadata": {"name": name}, "spec": spec});
+        let (_, output, warnings) = mas(&["convert", "-f", "-"], object.to_string().as_bytes()).await;
+        assert_eq!(warnings.matches("whenMissing: Zero").count(), 1, "{warnings}");
+        let mut spec = autoscalers(&output).remove(0)["spec"].take();
+        spec["mode"] = json!("Active");
+        if name == "on-request" {
+            spec["metrics"][0]["whenMissing"] = json!("Zero");
+        }
+        spec["metrics"][0]["prometheus"]["lookBackSeconds"] = json!(5);
+        env.workload("Deployment", name, 8).await;
+        env.create(&env.beta("Deployment", name, spec)).await;
+    }
+    let operator = env.operator().await;
+    for name in ["ended", "formula", "on-request"] {
+        env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
+    }
+
+    env.exporter.remove("own");
+    env.wait_wanted("Deployment", "on-request", 1).await;
+    operator.wait_evaluations(12).await;
+    for name in ["ended", "elsewhere", "formula"] {
+        env.wait_condition(name, "ScalingActive", "False", "MetricMissing")
+            .await;
+        assert_eq!(env.replicas("Deployment", name).await, 8, "{name}");
     }
 }

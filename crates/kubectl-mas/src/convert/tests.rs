@@ -120,7 +120,7 @@ fn conversion_writes_kedas_defaults_into_the_spec() {
         "minReplicas": 0, "maxReplicas": 100, "intervalSeconds": 10,
         "metrics": [{
             "prometheus": {"query": "sum(queue)"}, "target": {"averageValue": "2.5"},
-            "activationValue": "3", "whenMissing": "Zero", "whenNaN": "Zero",
+            "activationValue": "3", "whenNaN": "Zero",
         }],
         "cooldown": {"scaleToZeroSeconds": 30}, "fallback": {"minReplicas": 4, "afterSeconds": 40},
     });
@@ -307,12 +307,34 @@ fn sync_period_of_an_hpa_becomes_the_interval() {
     assert!(file(&text).warnings.iter().all(|it| !it.contains("syncPeriodSeconds")));
 }
 
-#[test]
-fn risk_of_kedas_default_for_an_empty_result_is_stated_once() {
-    let count = |text: &str| file(text).warnings.iter().filter(|it| it.contains("Thanos")).count();
-    let text = scaled_object("maxReplicaCount: 9", &[QUEUE]);
-    assert_eq!(count(&format!("{text}---\n{}", text.replace("web", "mail"))), 1);
-    assert_eq!(count(&text.replace("query:", "ignoreNullValues: 'false', query:")), 0);
+#[rstest]
+#[case::default("", json!([null, "Zero"]), [1, 0], true)]
+#[case::blank("ignoreNullValues: '',", json!([null, "Zero"]), [1, 0], true)]
+#[case::explicit("ignoreNullValues: 'true',", json!(["Zero", "Zero"]), [0, 1], true)]
+#[case::refused("ignoreNullValues: 'false',", json!([null, null]), [0, 0], false)]
+fn empty_result_becomes_zero_only_on_request_but_is_replayed_as_in_keda(
+    #[case] setting: &str,
+    #[case] fields: Value,
+    #[case] warnings: [usize; 2],
+    #[case] is_zero_in_keda: bool,
+) {
+    // The second metric keeps `minReplicaCount` while the trigger is active.
+    let text = scaled_object("idleReplicaCount: 0, minReplicaCount: 3", &[QUEUE]);
+    let text = text.replace("query:", &format!("{setting} query:"));
+    let spec = spec_of(&text);
+    for metric in [&spec["metrics"][0], &spec["metrics"][1]] {
+        assert_eq!(json!([metric["whenMissing"], metric["whenNaN"]]), fields);
+    }
+    let printed = file(&format!("{text}---\n{}", text.replace("web", "mail"))).warnings;
+    let count = |warning: &str| printed.iter().filter(|it| *it == warning).count();
+    assert_eq!([EMPTY_RESULT, ZERO_RISK].map(count), warnings);
+
+    let manifest = manifest::parse("file", &text, "shop", &mut Vec::new()).remove(0);
+    let replayed = crate::autoscaler::Autoscaler::from_manifest(&manifest).unwrap();
+    assert_eq!(
+        replayed.object["spec"]["metrics"][0]["whenMissing"] == "Zero",
+        is_zero_in_keda
+    );
 }
 
 #[rstest]

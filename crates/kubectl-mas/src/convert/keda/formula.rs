@@ -25,20 +25,20 @@ pub(super) fn trigger(modifiers: &Value, triggers: &[&Value]) -> Result<Value> {
         triggers.iter().all(|it| source(it) == source(triggers[0])),
         "the triggers ask different servers"
     );
-    let is_zero_if_empty = |trigger: &&Value| flag(&trigger["metadata"], "ignoreNullValues") != Some(false);
+    let ignores_null = |trigger: &&Value| flag(&trigger["metadata"], "ignoreNullValues");
     let formula = text(modifiers, "formula")?;
     let mut query = Vec::new();
     for token in Regex::new(r"[0-9]+(\.[0-9]+)?|\w+|\*\*|\S")?.find_iter(&formula) {
         let token = token.as_str();
         query.push(match triggers.iter().find(|trigger| trigger["name"] == token) {
             // `sum` removes the labels, which would keep the operands from matching. Like KEDA, count an operand as 0 if
-            // it is empty, NaN or infinite.
+            // it is NaN or infinite. An empty one counts as 0 only on request, as with a single trigger.
             Some(trigger) => {
-                let sum = format!("sum{}", bracketed(&text(&trigger["metadata"], "query")?));
-                if is_zero_if_empty(trigger) {
-                    format!("({sum} > -Inf < +Inf or vector(0))")
-                } else {
-                    sum
+                let operand = bracketed(&text(&trigger["metadata"], "query")?);
+                match ignores_null(trigger) {
+                    Some(true) => format!("(sum{operand} > -Inf < +Inf or vector(0))"),
+                    None => format!("(sum{operand} > -Inf < +Inf or 0 * count{operand})"),
+                    Some(false) => format!("sum{operand}"),
                 }
             }
             // PromQL has only floats, so it needs no conversion.
@@ -58,11 +58,15 @@ pub(super) fn trigger(modifiers: &Value, triggers: &[&Value]) -> Result<Value> {
     }
     let mut trigger = triggers[0].clone();
     (trigger["name"], trigger["metricType"]) = (Value::Null, modifiers["metricType"].clone());
+    // The strictest setting of the operands applies to the result.
+    let strictest = [Some(false), None, Some(true)]
+        .into_iter()
+        .find(|setting| triggers.iter().any(|it| ignores_null(it) == *setting));
     let metadata = json!({
         "query": query,
         "threshold": optional(modifiers, "target").context("it has no target")?,
         "activationThreshold": modifiers["activationTarget"],
-        "ignoreNullValues": triggers.iter().all(is_zero_if_empty),
+        "ignoreNullValues": strictest.flatten(),
     });
     json_patch::merge(&mut trigger["metadata"], &metadata);
     Ok(trigger)

@@ -136,11 +136,14 @@ pub(super) fn convert(trigger: &Value) -> Result<Converted> {
             (metric, vec![note.to_owned()])
         }
         ("prometheus", _) => {
-            let zero = flag(metadata, "ignoreNullValues").unwrap_or(true).then_some("Zero");
+            // KEDA's default is true. But lost series would then remove busy pods, so the user must have asked for it.
+            let ignores_null = flag(metadata, "ignoreNullValues");
+            let when_missing = (ignores_null == Some(true)).then_some("Zero");
+            let when_nan = (ignores_null != Some(false)).then_some("Zero");
             let threshold = amount(metadata, "threshold")?.context("it has no threshold")?;
             let metric = json!({
                 "name": null, "prometheus": {"query": text(metadata, "query")?}, "target": {field: threshold},
-                "activationValue": amount(metadata, "activationThreshold")?, "whenMissing": zero, "whenNaN": zero,
+                "activationValue": amount(metadata, "activationThreshold")?, "whenMissing": when_missing, "whenNaN": when_nan,
             });
             let misplaced = optional(metadata, "type")
                 .map(|_| "metadata.type was dropped: for this trigger, KEDA reads only metricType".to_owned());

@@ -155,7 +155,8 @@ fn each_setting_that_is_not_carried_over_has_a_note() {
 }
 
 #[rstest]
-#[case("float(a + b)/2", Ok("((sum(x) > -Inf < +Inf or vector(0)) + sum(y)) / 2"))]
+#[case("float(a + b)/2", Ok("((sum(x) > -Inf < +Inf or 0 * count(x)) + sum(y)) / 2"))]
+#[case("b - z", Ok("sum(y) - (sum(z) > -Inf < +Inf or vector(0))"))]
 #[case("a > b ? a : b", Err("> is neither"))]
 #[case("a ** 2", Err("** is neither"))]
 #[case("a + c", Err("c is neither"))]
@@ -164,6 +165,7 @@ fn only_an_arithmetic_formula_becomes_one_query(#[case] formula: &str, #[case] e
     let triggers = [
         "{type: prometheus, name: a, metadata: {query: x, threshold: '1'}}",
         "{type: prometheus, name: b, metadata: {query: 'y', threshold: '1', ignoreNullValues: 'false'}}",
+        "{type: prometheus, name: z, metadata: {query: z, threshold: '1', ignoreNullValues: 'true'}}",
     ];
     let modifiers = format!(
         "advanced: {{scalingModifiers: {{formula: '{formula}', target: '7', activationTarget: '2', metricType: Value}}}}"
