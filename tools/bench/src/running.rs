@@ -71,6 +71,7 @@ pub(crate) fn operator(cluster: &Cluster, program: &Path, identity: &str) -> Res
     let spec = ProcessSpec::new(identity, program, cluster.file(&format!("{identity}.log")))
         .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()))
         .args(["--prometheus-url", &cluster.prometheus.url()])
+        .env("EXPORT_VALUES", "true")
         .args(["--lease-namespace", OPERATOR, "--identity", identity]);
     Ok(Operator::spawn(spec.env("TOKIO_WORKER_THREADS", "1"))?)
 }

@@ -51,6 +51,7 @@ impl Cluster {
         plane.write_kubeconfig(&kubeconfig, &token.await?)?;
         let spec = ProcessSpec::new(OPERATOR, std::env::current_exe()?.with_file_name(OPERATOR), log)
             .args(["--kubeconfig", &kubeconfig.display().to_string()])
+            .arg("--export-values")
             .args(["--prometheus-url", &prometheus.url(), "--min-interval", "1"]);
         let operator = Operator::spawn(spec)?;
         step(&format!("{OPERATOR:43} # the operator starts"), operator.ready()).await?;

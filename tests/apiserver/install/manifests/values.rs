@@ -115,7 +115,9 @@ async fn rendered(parent: &Path, name: &str) -> Rendered {
     let directory = parent.join(name);
     fs::create_dir_all(&directory).unwrap();
     let base = path_between(&directory, &repository().join("config"));
-    let kustomization = overlay(name).replace("../../config", &base);
+    let kustomization = overlay(name)
+        .replace("../../config", "../config")
+        .replace("../config", &base);
     fs::write(directory.join("kustomization.yaml"), kustomization).unwrap();
     Rendered::from_directory(&directory).await
 }
