@@ -2598,9 +2598,9 @@ spec:
               readyPolicy:
                 description: >-
                   Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for
-                  that condition, so set IgnoreMetrics if the autoscaler is part of an
-                  application's release. A Prometheus outage, or a new service without series, then does not
-                  fail the release. Scaling is the same with both values. Default RequireMetrics.
+                  that condition. So with RequireMetrics, a Prometheus outage or a new service
+                  without series fails the application's release. Scaling is the same with both values.
+                  Default IgnoreMetrics.
                 type: string
                 enum:
                 - RequireMetrics

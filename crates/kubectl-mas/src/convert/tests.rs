@@ -327,9 +327,9 @@ fn empty_result_becomes_zero_only_on_request_but_is_replayed_as_in_keda(
     }
     let printed = file(&format!("{text}---\n{}", text.replace("web", "mail"))).warnings;
     let count = |warning: &str| printed.iter().filter(|it| *it == warning).count();
-    assert_eq!([EMPTY_RESULT, ZERO_RISK].map(count), warnings);
+    assert_eq!([super::EMPTY_RESULT, super::ZERO_RISK].map(count), warnings);
 
-    let manifest = manifest::parse("file", &text, "shop", &mut Vec::new()).remove(0);
+    let manifest = crate::manifest::parse("file", &text, "shop", &mut Vec::new()).remove(0);
     let replayed = crate::autoscaler::Autoscaler::from_manifest(&manifest).unwrap();
     assert_eq!(
         replayed.object["spec"]["metrics"][0]["whenMissing"] == "Zero",
