@@ -3,6 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: metricautoscalers.metricautoscaler.dev
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
+    argocd.argoproj.io/sync-options: Delete=false,Prune=false
 spec:
   group: metricautoscaler.dev
   names:
@@ -303,7 +306,7 @@ spec:
                 description: |-
                   The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and whenNaN can change this.
 
-                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
+                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
                 items:
                   properties:
                     name:
@@ -336,7 +339,7 @@ spec:
 
                             The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
 
-                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
+                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total{namespace="shop"}[2m]))`
                           properties:
                             namespaceLabel:
                               description: "Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods with the same name. Default: namespace."
@@ -1436,7 +1439,7 @@ spec:
 
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
-                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
+                  Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
                 type: array
                 items:
                   type: object
@@ -2040,7 +2043,7 @@ spec:
 
                             The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
 
-                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
+                            Example of a query: `sum by (namespace, pod) (rate(http_requests_total{namespace="shop"}[2m]))`
                           type: object
                           properties:
                             namespaceLabel:
@@ -2467,7 +2470,7 @@ spec:
                     description: |-
                       A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
 
-                      Example: `max(kafka_topic_partitions{topic="orders"})`
+                      Example: `max(kafka_topic_partitions{namespace="shop",topic="orders"})`
                     type: string
                     maxLength: 4096
                     minLength: 1
@@ -2492,7 +2495,7 @@ spec:
                     description: |-
                       A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or do not report the jobs in progress.
 
-                      Example: `sum(rate(kafka_topic_partition_current_offset{topic="orders"}[2m]))`
+                      Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
                     type: string
                     maxLength: 4096
                     minLength: 1
@@ -2537,7 +2540,7 @@ spec:
                     description: |-
                       A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
 
-                      Example: `avg_over_time(sum(rq_jobs{status="started"})[2m:15s])`
+                      Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
                     type: string
                     maxLength: 4096
                     minLength: 1
@@ -2554,7 +2557,7 @@ spec:
                     description: |-
                       A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have fetched but not finished.
 
-                      Example: `sum(redis_key_size{key="celery"})`
+                      Example: `sum(redis_key_size{namespace="shop",key="celery"})`
                     type: string
                     maxLength: 4096
                     minLength: 1

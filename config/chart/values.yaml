@@ -22,6 +22,13 @@ prometheus:
 # - {name: team-a, namespaces: [shop, blog], url: "http://prometheus.team-a:9090"}
 sources: []
 
+# Who may add or change a query, besides cluster administrators (docs/guide/tenants.md).
+allowQueries:
+  # Groups that may add or change a query, and so read every series of the sources: [shop-developers]
+  groups: []
+  # The same for service accounts, as NAMESPACE:NAME: ["ci:deployer"]
+  serviceAccounts: []
+
 # Names of Secrets in the operator's namespace. Each is mounted at /etc/secrets/NAME.
 secrets: []
 # The same for ConfigMaps, at /etc/configmaps/NAME.
@@ -41,7 +48,7 @@ image:
 namespaced: false
 
 strict:
-  # Limit the operator's egress, and let users autoscale only the workloads that they may scale.
+  # Limit the operator's egress.
   enabled: false
   # Addresses of the API server, such as 192.0.2.10/32. Without them, ports 443 and 6443 of every address are open.
   apiServer: []
@@ -68,8 +75,6 @@ members:
   namespaces: []
   # Also let the operator list nodes, and remove its finalizer in a namespace that is being deleted.
   clusterRights: false
-  # Let only the operator lower the replicas of such StatefulSets.
-  guard: false
   # `name` is the credential's name in the profile, and `namespace` is the autoscaler's. The Secret is in the operator's
   # namespace.
   # - {namespace: messaging, name: vernemq-api-key, secret: vernemq-api, key: key}

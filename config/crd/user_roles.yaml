@@ -1,7 +1,6 @@
-# Permissions for users. Kubernetes aggregates these rules into its built-in roles view, edit and admin. A user who may
-# write a MetricAutoscaler can scale its target; config/strict has a policy that requires that permission too. Only
-# cluster administrators may write MembershipProfiles, because a profile determines the requests to members in every
-# namespace.
+# Permissions for users. Kubernetes aggregates these rules into its built-in roles view, edit and admin. The policies of
+# config/tenants limit the targets and the queries of these users. Only cluster administrators may write
+# MembershipProfiles, because a profile determines the requests to members in every namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -5,6 +5,8 @@ resources:
 - namespace.yaml
 - ../network
 - ../crd
+- ../tenants
+- ../guard
 - ../rbac
 - ../priority
 - ../manager

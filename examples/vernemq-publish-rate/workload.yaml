@@ -105,8 +105,8 @@ metadata:
   name: vernemq
 spec:
   serviceName: vernemq-headless
-  # A former member cannot join again with its old data. A scale-down by hand also deletes the claim, with messages that
-  # no other broker has, so turn on members.guard in the operator's chart.
+  # A former member cannot join again with its old data. A scale-down by hand would also delete the claim, so the
+  # operator's admission policy rejects it while the autoscaler exists.
   persistentVolumeClaimRetentionPolicy:
     whenScaled: Delete
   selector:

@@ -144,6 +144,8 @@ fn r34_permission_to_patch_pods_comes_only_with_its_admission_policy() {
 )]
 #[case("sources: [{name: a, namespaces: [a]}]", "source a:")]
 #[case("{namespaced: true, members: {guard: true}}", "members.guard")]
+#[case("{namespaced: true, allowQueries: {groups: [a]}}", "allowQueries")]
+#[case("allowQueries: {serviceAccounts: [deployer]}", "serviceAccounts")]
 #[case("{namespaced: true, busyPods: {namespaces: ['007']}}", "admission policy")]
 #[ignore = "needs Helm and the packaged chart: make test-cluster"]
 fn invalid_values_are_rejected_with_the_cause(#[case] values: &str, #[case] cause: &str) {

@@ -1,5 +1,5 @@
 //! Runs the commands of `docs/guide/upgrade.md`: from the previous release to the chart, between chart revisions, and
-//! back. No field and no history may be lost.
+//! back. No replica count may change, and no field and no history may be lost.
 
 use acceptance::docs::marked;
 use autoscaler_testkit::wait::eventually;
@@ -8,6 +8,69 @@ use serde_json::{Value, json};
 use crate::installation::DEADLINE;
 use crate::test_namespace::{TestNamespace, with_unchecked_namespace};
 use crate::versions::{install_previous, led_by};
+
+#[tokio::test]
+#[ignore = "needs root: make test-cluster"]
+async fn upgrade_changes_no_replica_count_and_each_workload_then_follows_a_rise_and_a_fall() {
+    with_unchecked_namespace("running", async |ns| {
+        let installation = ns.installation;
+        // The previous release must start without this version's admission policies.
+        installation.uninstall().await;
+        install_previous(ns, "default").await;
+        let jobs = format!("jobs{{namespace=\"{}\"}}", ns.namespace);
+        let load = ns.query();
+        let workloads = [
+            ("plain", format!("prometheus: {{query: '{load}'}}")),
+            ("constant", format!("prometheus: {{query: '{load} or vector(0)'}}")),
+            ("zero", format!("prometheus: {{query: '{load}'}}, whenMissing: Zero")),
+            ("asleep", format!("prometheus: {{query: 'sum({jobs})'}}")),
+        ];
+        let wait_ready = async |awake: u32, asleep: u32| {
+            for (name, _) in &workloads {
+                let replicas = if *name == "asleep" { asleep } else { awake };
+                ns.wait_ready("Deployment", name, replicas).await;
+            }
+        };
+        installation.exporter.set(&jobs, 0.0);
+        ns.load(200.0).await;
+        for (name, metric) in &workloads {
+            let sleep = if *name == "asleep" {
+                "minReplicas: 0, cooldown: {scaleToZeroSeconds: 0},"
+            } else {
+                ""
+            };
+            let fields = format!(
+                "{sleep} behavior: {{scaleDown: {{stabilizationWindowSeconds: 0}}}}, \
+                 metrics: [{{{metric}, target: {{averageValue: 100}}}}]"
+            );
+            ns.workload("Deployment", name, 1).await;
+            ns.wait_ready("Deployment", name, 1).await;
+            ns.beta("Deployment", name, &fields).await;
+        }
+        wait_ready(2, 0).await;
+
+        let upgraded = ns.since_now();
+        installation.install().await;
+        led_by(ns, false).await;
+        installation.wait_evaluations(&installation.leader().await, 20).await;
+        for (name, _) in &workloads {
+            assert_eq!(upgraded.written_replicas(name), [0; 0], "{name}");
+        }
+        wait_ready(2, 0).await;
+
+        installation.exporter.set(&jobs, 100.0);
+        ns.load(300.0).await;
+        wait_ready(3, 1).await;
+        installation.exporter.set(&jobs, 0.0);
+        ns.load(100.0).await;
+        wait_ready(1, 0).await;
+        for (name, _) in &workloads {
+            let expected = if *name == "asleep" { [1, 0] } else { [3, 1] };
+            assert_eq!(upgraded.written_replicas(name), expected, "{name}");
+        }
+    })
+    .await;
+}
 
 #[tokio::test]
 #[ignore = "needs root: make test-cluster"]

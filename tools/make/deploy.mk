@@ -22,8 +22,8 @@ install: context ## Install the CRDs
 	@$(KUBECTL) wait --for=condition=Established --timeout=60s -f crds >/dev/null
 
 .PHONY: uninstall
-uninstall: context ## Delete the CRDs, and with them all autoscalers
-	$(KUBECTL) delete --ignore-not-found -k config/crd
+uninstall: context ## Delete the admission policies and the CRDs, and with them all autoscalers
+	for part in crd guard tenants; do $(KUBECTL) delete --ignore-not-found -k config/$$part || exit; done
 
 # The operator uses the Lease of config/default, so it stands by while a deployed operator is the leader.
 .PHONY: run
@@ -47,8 +47,9 @@ deploy: context ## Install the CRDs and the operator (IMG=name:tag; the settings
 	$(MANIFESTS) | $(KUBECTL) apply -f -
 
 # The pods end first, because the leader needs its RBAC permissions to store the statuses. The namespace stays, because
-# it may contain the user's Secrets and autoscalers.
+# it may contain the user's Secrets and autoscalers. The admission policies stay, because users can still write
+# autoscalers, which the next operator would run.
 .PHONY: undeploy
-undeploy: context ## Remove the operator, and keep the CRDs, the autoscalers and the namespace
+undeploy: context ## Remove the operator, and keep the CRDs, the autoscalers, their policies and the namespace
 	$(KUBECTL) delete --ignore-not-found --cascade=foreground -k config/manager
 	for part in priority rbac network; do $(KUBECTL) delete --ignore-not-found -k config/$$part || exit; done

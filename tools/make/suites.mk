@@ -63,7 +63,7 @@ extended-apiserver: test-programs
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
 	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast -- --ignored \
-		$(addprefix --skip=,shared_inputs ::time_of_ integrations:: membership:: real::) $(FILTER)
+		$(addprefix --skip=,shared_inputs ::time_of_ integrations:: membership:: real:: case_2_chart) $(FILTER)
 
 # Optimized, because the model check visits millions of states.
 .PHONY: test-model
@@ -124,7 +124,7 @@ IN_OWN_NETWORK = $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserv
 test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts, Argo CD and Helm (Linux, micromamba; FILTER=integrations::keda)
 	@$(call packages,ip git,iproute2 git)
 	@$(PROGRAMS)/testkit binaries integrations
-	$(IN_OWN_NETWORK) --test-threads 3 --skip self_heal_numbers $(or $(FILTER),integrations::)
+	$(IN_OWN_NETWORK) --test-threads 3 --skip self_heal_numbers $(or $(FILTER),integrations:: install::defaults::)
 
 .PHONY: self-heal-numbers
 self-heal-numbers: binaries tool-helm ## Measure for how long Argo CD's self-heal overloads a workload, with the operator and with the HPA
@@ -175,8 +175,11 @@ $(OLDEST):
 	@rm -rf $@.new && $(CONDA_FORGE) --prefix $@.new kubernetes-server=1.30.3 kubernetes-client=1.30.3 && mv $@.new $@
 
 .PHONY: test-oldest
-test-oldest: $(OLDEST) ## Run the demo on the oldest supported Kubernetes (needs micromamba, mamba or conda)
-	KUBEBUILDER_ASSETS=$(OLDEST)/bin $(MAKE) --no-print-directory demo
+test-oldest: export TESTKIT_SERVERS = prebuilt
+test-oldest: export KUBEBUILDER_ASSETS = $(OLDEST)/bin
+test-oldest: $(OLDEST) tool-helm ## Run the demo and the tests of the default installations on the oldest supported Kubernetes (needs micromamba, mamba or conda)
+	$(MAKE) --no-print-directory demo
+	$(SUITE) install::defaults::
 
 # Suites that run while the tests on real nodes wait.
 BESIDE ?= test-membership test-takeover test-rabbitmq

@@ -17,10 +17,4 @@ metadata: {name: metric-autoscaler-membership-cluster}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: metric-autoscaler-membership-cluster}
 subjects: {{ $operator }}
 {{- end }}
-{{- if .Values.members.guard }}
-{{- range list "guard/who_may_lower" "guard/what_the_operator_writes" }}
----
-{{ include "metric-autoscaler.config" (list $ .) }}
-{{- end }}
-{{- end }}
 {{- end }}

@@ -10,9 +10,5 @@
 {{ toYaml $egress }}
 ---
 {{ include "metric-autoscaler.config" (list . "strict/members") }}
-{{- if not .Values.namespaced }}
----
-{{ include "metric-autoscaler.config" (list . "strict/who_may_autoscale") }}
-{{- end }}
 {{- end }}
 {{- end }}

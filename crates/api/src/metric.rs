@@ -91,7 +91,7 @@ pub struct PrometheusQuery {
     ///
     /// The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
     ///
-    /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total[2m]))`
+    /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total{namespace="shop"}[2m]))`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PerPod")]
     pub per_pod: Option<PerPod>,

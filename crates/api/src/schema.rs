@@ -8,9 +8,10 @@
 //!   "Checked value must be of type integer with format int32" instead of the bound.
 //! - List items have no description, because `kubectl explain` would append it to the list's description.
 //! - Line breaks within a description's paragraphs are removed.
+//! - Annotations keep Flux and Argo CD from pruning a CRD, which would delete all of its objects.
 
 use kube::CustomResourceExt;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::profile::ProfileSpec;
 pub use crate::v1beta1::obsolete::ONLY_OF_AN_HPA;
@@ -37,6 +38,10 @@ pub fn profile_definition() -> Value {
 }
 
 fn finish(mut definition: Value) -> Value {
+    definition["metadata"]["annotations"] = json!({
+        "kustomize.toolkit.fluxcd.io/prune": "disabled",
+        "argocd.argoproj.io/sync-options": "Delete=false,Prune=false",
+    });
     normalize(&mut definition);
     for version in definition["spec"]["versions"].as_array_mut().into_iter().flatten() {
         let spec = &mut version["schema"]["openAPIV3Schema"]["properties"]["spec"];

@@ -166,7 +166,7 @@ pub struct MetricAutoscalerSpec {
     /// whenNaN can change this.
     ///
     /// Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query:
-    /// 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
+    /// 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
     #[schemars(length(min = 1, max = MAX_METRICS))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub metrics: Vec<Metric>,

@@ -6,7 +6,6 @@ mod guide;
 mod hardening;
 mod installer;
 mod monitoring;
-mod policy;
 mod rendered;
 mod user_roles;
 pub(crate) mod values;
@@ -24,7 +23,7 @@ pub(crate) use rendered::Rendered;
 use rendered::directory;
 
 /// The directories of `config/` that `kubectl apply -k` accepts. The tests call them targets.
-const TARGETS: [&str; 10] = [
+const TARGETS: [&str; 11] = [
     "crd",
     "default",
     "guard",
@@ -35,6 +34,7 @@ const TARGETS: [&str; 10] = [
     "priority",
     "rbac",
     "strict",
+    "tenants",
 ];
 
 #[test]

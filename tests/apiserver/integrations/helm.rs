@@ -164,7 +164,7 @@ async fn releases_pass_without_metrics_and_through_the_switch_over_from_an_hpa()
 }
 
 /// Returns an environment without the operator's CRDs and roles, in whose directory the manual's commands work.
-async fn before_installation(name: &str) -> TestEnv {
+pub(super) async fn before_installation(name: &str) -> TestEnv {
     let env = on_own_plane(name).await;
     env.shell(&format!("cp -R '{}'/{{config,crds}} .", repository().display()))
         .await;
@@ -253,5 +253,26 @@ async fn chart_exports_the_results_of_queries_only_with_monitoring_enabled() {
     for is_enabled in [true, false] {
         let objects = installed(&format!("--set monitoring.enabled={is_enabled}")).await;
         assert_eq!(exporting.shows_values_with(&objects).await, is_enabled);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs its own network: make test-integrations"]
+async fn upgrade_installs_the_policies_whatever_the_old_values_and_takes_over_an_applied_guard() {
+    let env = before_installation("takeover").await;
+    // This chart stands for that of 0.9.0: it has no policies, and `--reuse-values` carries its defaults over.
+    env.shell(
+        "cp -RL config/chart older; rm older/templates/policies.yaml
+        sed -i '/^allowQueries:/,/^$/d; s/^members:/&\\n  guard: false/' older/values.yaml
+        helm install metric-autoscaler ./older -n metric-autoscaler --create-namespace
+        kubectl kustomize config/guard | sed 's/failurePolicy: Ignore/failurePolicy: Fail/' | kubectl apply -f -",
+    )
+    .await;
+    let upgrade = "helm upgrade metric-autoscaler config/chart -n metric-autoscaler --reuse-values";
+    assert_mentions(&env.shell(&format!("! {upgrade} 2>&1")).await, &["cannot be imported"]);
+    let show = "kubectl get validatingadmissionpolicies -o jsonpath='{.items[*].spec.failurePolicy}'";
+    for flags in ["--take-ownership --force-conflicts", "--set members.guard=true"] {
+        let policies = env.shell(&format!("{upgrade} {flags} >/dev/null; {show}")).await;
+        assert_eq!(policies, "Fail Fail Ignore Fail", "{flags}");
     }
 }

@@ -10,6 +10,7 @@ mod empty_values;
 mod helm;
 mod helm_create;
 mod keda;
+mod pruning;
 mod self_heal_numbers;
 
 use autoscaler_core::ChangeCause;

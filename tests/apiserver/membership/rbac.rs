@@ -1,6 +1,6 @@
 //! Checks that membership operations need every rule in `config/rbac/membership_role.yaml`, and nothing more. The roles
 //! are shipped unbound, so these tests bind them as `docs/guide/stateful.md` describes. The admission policies of
-//! `config/guard` are enforced, to show that they deny nothing that the operator needs.
+//! `config/default` are enforced, to show that they deny nothing that the operator needs.
 
 use std::time::Duration;
 

@@ -15,8 +15,8 @@ const SAME: [(&[&str], &str); 3] = [
     (&["default"], "--namespace=metric-autoscaler --include-crds"),
     (&["namespaced"], "--namespace=default --set=namespaced=true"),
     (
-        &["strict", "guard", "monitoring"],
-        "--namespace=metric-autoscaler --include-crds --set=strict.enabled=true,members.guard=true,monitoring.enabled=true",
+        &["strict", "monitoring"],
+        "--namespace=metric-autoscaler --include-crds --set=strict.enabled=true,monitoring.enabled=true",
     ),
 ];
 

@@ -31,7 +31,7 @@ pub struct MaxReplicasFrom {
     /// the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first
     /// metric query, or else to the default source. 1 to 4096 characters.
     ///
-    /// Example: `max(kafka_topic_partitions{topic="orders"})`
+    /// Example: `max(kafka_topic_partitions{namespace="shop",topic="orders"})`
     #[schemars(length(min = 1, max = MAX_QUERY))]
     pub query: String,
 }

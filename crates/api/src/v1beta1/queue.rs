@@ -23,14 +23,14 @@ pub struct Queue {
     /// A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have
     /// fetched but not finished.
     ///
-    /// Example: `sum(redis_key_size{key="celery"})`
+    /// Example: `sum(redis_key_size{namespace="shop",key="celery"})`
     #[schemars(length(min = 1, max = MAX_QUERY))]
     pub waiting: String,
 
     /// A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the
     /// scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
     ///
-    /// Example: `avg_over_time(sum(rq_jobs{status="started"})[2m:15s])`
+    /// Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub running: Option<String>,
@@ -44,7 +44,7 @@ pub struct Queue {
     /// A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or
     /// do not report the jobs in progress.
     ///
-    /// Example: `sum(rate(kafka_topic_partition_current_offset{topic="orders"}[2m]))`
+    /// Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub arrivals: Option<String>,

@@ -70,7 +70,7 @@ pub struct Spec {
     /// pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
     ///
     /// Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query:
-    /// 'sum(rate(vernemq_mqtt_publish_received[4m]))'}, target: {averageValue: 100}}`
+    /// 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(deserialize_with = "crate::omit::empty_if_null")]
     #[schemars(length(max = MAX_METRICS), extend("x-kubernetes-list-type" = "atomic"))]

@@ -33,11 +33,16 @@ async fn try_scale(env: &TestEnv, name: &str, replicas: u32, more: &[&str]) -> O
     dry_run(env, &[&["scale", "statefulset", name, &replicas], more].concat()).await
 }
 
-/// Enables both guard policies for the environment's namespace.
+/// Enables the admission policies of the default installation for the environment's namespace.
 pub(crate) async fn enforce(env: &TestEnv) {
-    let guard = Rendered::new("guard").await;
-    for policy in ["who-may-lower", "what-the-operator-writes"] {
-        guard.enforce(policy, env).await;
+    let default = Rendered::new("default").await;
+    for policy in [
+        "who-may-autoscale",
+        "who-may-query",
+        "what-the-operator-writes",
+        "who-may-lower",
+    ] {
+        default.enforce(policy, env).await;
     }
 }
 

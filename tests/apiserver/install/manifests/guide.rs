@@ -84,8 +84,8 @@ async fn each_documented_overlay_renders_the_expected_settings() {
             .filter(|object| object["kind"] == "ValidatingAdmissionPolicy");
         assert_eq!(
             policies.count(),
-            usize::from(number == 3),
-            "only the strict overlay has a policy"
+            if number == 4 { 0 } else { 4 },
+            "only the namespaced overlay has no policies"
         );
         if number == 3 {
             let egress = json!([{"ipBlock": {"cidr": "192.0.2.10/32"}}]);

@@ -235,7 +235,7 @@ async fn operator_has_only_the_expected_write_permissions() {
         let rendered = Rendered::new(target).await;
         let is_for_users = |role: &&Value| {
             let name = role["metadata"]["name"].as_str().unwrap();
-            ["view", "edit", "installer"]
+            ["view", "edit", "queries", "installer"]
                 .iter()
                 .any(|who| name == format!("metric-autoscaler-{who}"))
         };
