@@ -1097,6 +1097,13 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              queriesWithSeries:
+                description: >-
+                  The digests of the queries that have had series, if a query can return a
+                  default value such as vector(0). That value causes no scale-down until a metric has had
+                  series.
+                type: string
+                maxLength: 128
               readinessLoss:
                 description: >-
                   The replicas that turned unready, and their recent recoveries, in a compact
@@ -2210,9 +2217,9 @@ spec:
                       - External
                     whenMissing:
                       description: |-
-                        How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero, and a 0 from an adapter means that there is no work.
+                        How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero once a metric has had series, and a 0 from an adapter means that there is no work.
 
-                        Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, a 0 from an adapter also keeps the last replica.
+                        Hold: the load is unknown, so the target does not scale down, and a sleeping one gets one replica after five minutes. If you set Hold explicitly, a 0 from an adapter also keeps the last replica.
 
                         Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that supplied the query's series is down, or while a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
@@ -3083,6 +3090,13 @@ spec:
                   outdated.
                 type: string
                 maxLength: 317
+              queriesWithSeries:
+                description: >-
+                  The digests of the queries that have had series, if a query can return a
+                  default value such as vector(0). That value causes no scale-down until a metric has had
+                  series.
+                type: string
+                maxLength: 128
               readinessLoss:
                 description: >-
                   The replicas that turned unready, and their recent recoveries, in a compact

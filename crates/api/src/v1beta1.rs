@@ -22,6 +22,7 @@ use serde::de::DeserializeOwned;
 
 pub(crate) use metric::SERIES_OR_PER_POD;
 pub use metric::{DataChecks, Metric, MetricType, PrometheusMetric};
+pub use names::digest;
 pub use queries::{BusyPods, MaxReplicasFrom};
 pub(crate) use queue::FORMS as QUEUE_FORMS;
 pub use queue::Queue;

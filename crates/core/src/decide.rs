@@ -10,7 +10,7 @@
 //! 5. **Stabilize** it with the windows (R13). **Scale to zero** if the minimum is 0 and there is no work (R25).
 //! 6. **Limit the rate** with the policies of `behavior`.
 //! 7. **Cool down** after a change (R19).
-//! 8. **Lock** scaling down (R2, R17, R18).
+//! 8. **Lock** scaling down (R2, R17, R18, R38).
 //! 9. **Spare** busy pods (R34).
 //! 10. **Finish** the decision. Only this step chooses the findings of its trail; the others never change a finding.
 //!
@@ -72,6 +72,8 @@ pub(crate) struct Transitions<'a> {
     pub leaver: Option<&'a str>,
     /// Whether a Deployment has pods of an older template.
     pub has_old_replica_set: bool,
+    /// Whether the user has asked for a pause whose end is not a time.
+    pub has_invalid_pause: bool,
 }
 
 /// Runs the steps of a decision.

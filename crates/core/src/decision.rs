@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use crate::cap::CapStep;
-use crate::finding::queue_load;
+use crate::finding::{queue_load, wake_time};
 use crate::forecast::ForecastStep;
 pub use crate::limit::{Limit, LimitCause};
 use crate::policy::Target;
@@ -221,6 +221,11 @@ impl Decision {
     pub fn has_arrivals(&self) -> bool {
         let mut loads = self.metrics().filter_map(|step| self.queue_of(step));
         loads.any(|load| load.arrivals.is_some())
+    }
+
+    /// Returns whether a sleeping target gets one replica, now or soon, because its metrics have no series (R25).
+    pub fn wakes_without_series(&self) -> bool {
+        wake_time(&self.trail.findings).is_some()
     }
 
     /// Returns the scheduled bound that was applied last, if any.

@@ -169,6 +169,7 @@ fn is_named_by_reason(decision: &Decision, limit: &Limit) -> bool {
 /// with the largest proposal, or the lack of a usable metric.
 pub fn reason(decision: &Decision) -> Option<String> {
     let recommended = match decision.trail.asked {
+        Asked::Merged { .. } if decision.wakes_without_series() => Some(metrics(decision)),
         Asked::Merged { .. } => sleep::idle(decision).or_else(|| Some(metric_of(decision, decision.winner()?))),
         Asked::Unread { since, floor } => Some(metrics::unread(decision, since, floor)),
         Asked::Nothing | Asked::Disabled => None,

@@ -59,6 +59,14 @@ impl Finding {
     }
 }
 
+/// Returns the time at which a target wakes because no metric could show its work, if the findings have one.
+pub(crate) fn wake_time(findings: &[Finding]) -> Option<Timestamp> {
+    findings.iter().find_map(|finding| match finding.cause {
+        Cause::NothingShowsWork { wakes_at } => Some(wakes_at),
+        _ => None,
+    })
+}
+
 /// Returns the load of `spec.queue`, if the findings have it.
 pub(crate) fn queue_load(findings: &[Finding]) -> Option<&QueueLoad> {
     findings.iter().find_map(|finding| match &finding.cause {
@@ -292,10 +300,19 @@ pub enum Cause {
         /// The number of pods.
         count: Replicas,
     },
-    /// Another workload's series ended when the target was scaled to zero, so they cannot wake it (R25).
-    EndedWithLastPod {
-        /// The selector.
-        selector: String,
+    /// A query can return a default value, and none of the autoscaler's metrics has ever had series (R4).
+    OnlyDefault {
+        /// A selector that has had no series, or `None` if the query cannot be probed.
+        selector: Option<String>,
+    },
+    /// The result is a mean or a ratio of the target's pods, or a quantile, and `averageValue` divides it again (R45).
+    NotATotal,
+    /// The target value is above the pods' CPU limit, and the remaining pods could not carry the current usage (R45).
+    AboveCpuLimit,
+    /// No metric that could wake the target has series (R25).
+    NothingShowsWork {
+        /// The time at which one replica starts.
+        wakes_at: Timestamp,
     },
 }
 
@@ -408,11 +425,12 @@ impl Cause {
         match *self {
             Self::ProbeFailed(Failure { class, .. }) => (Holds(Lack::Probe(class)), Fault),
             Self::StaleSamples { .. }
-            | Self::EndedWithLastPod { .. }
+            | Self::NotATotal
+            | Self::AboveCpuLimit
             | Self::Infinite
             | Self::UnusableQueuePart(_, Reading::Failed(_)) => (Holds(Lack::Series), Fault),
             Self::UnusableQueuePart(..) => (Holds(Lack::Series), Note),
-            Self::SamplesStopped { .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
+            Self::SamplesStopped { .. } | Self::OnlyDefault { .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
             Self::ShortRange { .. } => (Holds(Lack::Samples), Fault),
             Self::TooFewSamples { .. } => (Holds(Lack::Samples), FaultAfter(LONGEST_WAIT)),
             Self::LateSamples { result: None, .. } => (Holds(Lack::Samples), Note),
@@ -458,6 +476,7 @@ impl Cause {
             | Self::UnknownSender { .. }
             | Self::NeverSeen { .. }
             | Self::CannotWake { .. }
+            | Self::NothingShowsWork { .. }
             | Self::Schedule(_)
             | Self::Queue(_)
             | Self::SeriesEnded
@@ -504,6 +523,15 @@ impl Cause {
             Severity::Wait => Some(SignedDuration::MAX),
             Severity::FaultAfter(delay) => Some(delay),
             Severity::Fault => Some(SignedDuration::ZERO),
+        }
+    }
+
+    /// Turns a Fresh reading into a Partial one, which can only scale up. `replicas` is the target's replica count.
+    pub fn hold(&self, reading: &mut Reading, replicas: Replicas) {
+        if let Reading::Fresh { value, .. } = *reading {
+            let value = reading.value_for_scale_up().unwrap_or(value);
+            let cause = self.to_partial(replicas);
+            *reading = Reading::Partial { value, cause };
         }
     }
 

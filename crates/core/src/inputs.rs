@@ -40,6 +40,8 @@ pub struct Inputs<'a> {
     pub leaver: Option<&'a str>,
     /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
     pub has_old_replica_set: bool,
+    /// Whether the user has asked for a pause whose end is not a time (R38).
+    pub has_invalid_pause: bool,
 }
 
 impl<'a> Inputs<'a> {
@@ -56,6 +58,7 @@ impl<'a> Inputs<'a> {
             startup: None,
             leaver: None,
             has_old_replica_set: false,
+            has_invalid_pause: false,
         }
     }
 
@@ -94,6 +97,7 @@ impl<'a> Inputs<'a> {
             startup: self.startup,
             leaver: self.leaver,
             has_old_replica_set: self.has_old_replica_set,
+            has_invalid_pause: self.has_invalid_pause,
         };
         run_steps(self.policy, observation, details, transitions, self.history, self.now)
     }

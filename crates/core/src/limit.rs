@@ -64,6 +64,8 @@ pub enum LimitCause {
         /// The difference between the clocks.
         skew: SignedDuration,
     },
+    /// The user has asked for a pause, but its end is not a time (R38).
+    InvalidPause,
     /// A gap in the data of a metric that cannot be probed (R2).
     DataGap {
         /// The metric's name.

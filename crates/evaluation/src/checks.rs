@@ -4,3 +4,5 @@
 pub(crate) mod asleep;
 pub(crate) mod before_change;
 pub(crate) mod empty_rates;
+pub(crate) mod low_results;
+pub(crate) mod seen_series;

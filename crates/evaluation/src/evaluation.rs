@@ -4,7 +4,7 @@ use autoscaler_core::removal::RemovalInput;
 use autoscaler_core::{Decision, Details, Fight, History, Inputs, Reading};
 use autoscaler_promql::Measured;
 
-use crate::checks::{asleep, before_change, empty_rates};
+use crate::checks::{asleep, before_change, empty_rates, low_results, seen_series};
 use crate::host::{Host, Source};
 use crate::results::{Results, Tentative};
 use crate::spec::{CompiledSpec, QueryMetric};
@@ -42,14 +42,18 @@ impl<'a> Evaluation<'a> {
     /// A steady target needs checks only for a new empty or default result, or while its samples are late.
     pub async fn decide(&mut self, host: &mut impl Host) -> Option<Tentative> {
         let results = &mut self.0;
-        asleep::check(results, host).await?;
+        asleep::check(results, host);
         latency::read_recent(results, host).await?;
         let mut tentative = results.decide(host);
         if empty_rates::check(results, &tentative, host).await? {
             tentative = results.decide(host);
         }
+        seen_series::update(results, &tentative, host).await?;
         if tentative.needs_probe() {
             Box::pin(before_change::check(results, &tentative.decision, host)).await?;
+            tentative = results.decide(host);
+        }
+        if low_results::check(results, &tentative, host).await? {
             tentative = results.decide(host);
         }
         Some(tentative)

@@ -1,7 +1,7 @@
 //! Collects the findings of an evaluation's steps. Steps only add to them.
 
+use autoscaler_core::Finding;
 use autoscaler_core::queue::{self, QueuePart};
-use autoscaler_core::{Cause, Finding};
 
 /// The findings of one evaluation.
 #[derive(Debug, Default)]
@@ -12,24 +12,19 @@ pub(crate) struct Findings {
     pub guesses: Vec<Finding>,
     /// What the later steps have found.
     pub of_checks: Vec<Finding>,
-    /// The metrics whose empty result a probe has explained.
+    /// The metrics whose empty result a check has explained.
     pub explained: Vec<String>,
 }
 
 impl Findings {
-    /// Returns the findings for a decision, without those that a probe has made obsolete.
+    /// Returns the findings for a decision, without those that a check has made obsolete.
     pub(crate) fn current(&self) -> impl Iterator<Item = Finding> {
-        let has_ended = |finding: &Finding| {
-            let mut later = self.of_checks.iter();
-            later.any(|it| matches!(it.cause, Cause::EndedWithLastPod { .. }) && it.metric == finding.metric)
-        };
         let is_explained = |guess: &Finding| {
             let metric = guess.metric.as_deref().map(reported_name);
             self.explained.iter().any(|it| Some(reported_name(it)) == metric)
         };
         let guesses = self.guesses.iter().filter(move |guess| !is_explained(guess));
-        let early = self.of_queries.iter().chain(guesses).filter(move |it| !has_ended(it));
-        early.chain(&self.of_checks).cloned()
+        self.of_queries.iter().chain(guesses).chain(&self.of_checks).cloned()
     }
 }
 

@@ -6,7 +6,8 @@ use std::pin::Pin;
 
 use autoscaler_core::forecast::Forecast;
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, History, MetricPolicy, Quantity, Reading};
+use autoscaler_core::{Cause, Failure, History, MetricPolicy, Quantity, Reading, TargetKind};
+use autoscaler_promql::checks::Mean;
 use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
@@ -45,21 +46,18 @@ pub trait Source {
     async fn read_api(&self, metric: &ApiMetric, max_sample_age: SignedDuration) -> (Reading, Option<PodSamples>);
     /// Returns the target's pods with their requests of a resource.
     fn requests(&self, resource: &Resource) -> Result<Vec<Pod>, Failure>;
+    /// Returns the most that a pod can use of a resource, in the unit of a target value, if it is CPU with a limit.
+    fn cpu_limit(&self, resource: &Resource, unit: TargetKind) -> Option<f64>;
     /// Runs the data checks that precede a change (R1).
     async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked;
     /// Reports a rate that has series, but too few samples for a result (R41), or that the probe has failed.
     async fn check_rates(&self, metric: &QueryMetric, context: &ProbeContext) -> Option<Cause>;
-    /// Reports a query that has had no series for hours (R4).
-    async fn never_seen(&self, metric: &QueryMetric) -> Option<Cause>;
+    /// Returns a selector without series, if a query has had only its default value for hours (R4).
+    async fn never_seen(&self, metric: &QueryMetric, is_urgent: bool) -> Result<Option<String>, Failure>;
+    /// Returns whether the series show that a query's result is not a total (R45).
+    async fn is_not_a_total(&self, metric: &QueryMetric, mean: &Mean, context: &ProbeContext) -> Result<bool, Failure>;
     /// Checks whether a query could scale the target up from zero (R25).
     async fn would_wake(&self, metric: &QueryMetric, names: Option<&PodNames>) -> Result<Option<Cause>, Cause>;
-    /// Reports a query whose series ended with the target's last pod (R25).
-    async fn ended_with_last_pod(
-        &self,
-        metric: &QueryMetric,
-        asleep_for: SignedDuration,
-        names: Option<&PodNames>,
-    ) -> Result<Option<Cause>, Failure>;
     /// Returns the result of a latency query for only the last `period` (R40).
     async fn recent_latency(&self, metric: &QueryMetric, period: SignedDuration) -> Option<Quantity>;
 }

@@ -9,11 +9,13 @@ use jiff::Timestamp;
 
 use crate::latency::LatencyState;
 
-/// What the evaluations of one autoscaler remember. Only the cap is stored in the status.
+/// What the evaluations of one autoscaler remember. Only the first two fields are stored in the status.
 #[derive(Debug, Default)]
 pub struct Memory {
     /// The cap of `maxReplicasFrom` at the last decision.
     pub cap: Option<Cap>,
+    /// The digests of the queries that have had series, if any query may have a default value (R4).
+    pub queries_with_series: Vec<String>,
     /// The state of each metric that is a latency, by name (R40).
     pub(crate) latencies: BTreeMap<String, LatencyState>,
     /// The metrics that add up queues of the target's pods, as of the last probes.
@@ -22,8 +24,10 @@ pub struct Memory {
     pub(crate) had_value: Vec<Arc<str>>,
     /// The query results whose rates had enough samples at their last check (R41).
     pub(crate) checked_results: Vec<(Arc<str>, ResultKind)>,
-    /// The queries whose series did not end with the last pod, each with the start of that sleep (R25).
-    pub(crate) passed_sleep_check: Vec<(Arc<str>, Timestamp)>,
+    /// The queries that have failed the last wake check, such as those on the target's own pods (R25).
+    pub(crate) unable_to_wake: Vec<Arc<str>>,
+    /// The time since which no metric of the sleeping target has had series (R25).
+    pub(crate) without_series_since: Option<Timestamp>,
 }
 
 /// A kind of result for which the samples of a query's rates were checked.
@@ -45,5 +49,6 @@ impl Memory {
     /// Forgets what depends on the times in the history. Call it when the history is replaced.
     pub fn forget_history(&mut self) {
         self.latencies.clear();
+        self.without_series_since = None;
     }
 }

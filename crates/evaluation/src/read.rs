@@ -47,6 +47,7 @@ pub(crate) async fn read_all<'a>(
         metrics: Vec::new(),
         cap,
         findings: Findings::default(),
+        only_default: Vec::new(),
         details: Details::default(),
     };
     for (metric, (mut result, is_infinite)) in spec.metrics.iter().zip(answers) {

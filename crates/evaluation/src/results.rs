@@ -15,12 +15,18 @@ use crate::target::Target;
 pub(crate) enum MetricResult {
     /// The result of a query, and the time at which it was requested. Its causes are in the [`Findings`].
     Query(Checked, Timestamp),
-    /// The result of a metrics API, or a reading that takes the place of a query's result.
+    /// The result of a metrics API, or a reading that is known without a request.
     Other(Reading, Option<PodSamples>),
 }
 
 impl MetricResult {
     pub(crate) const fn reading(&self) -> &Reading {
+        match self {
+            Self::Query(Checked { reading, .. }, _) | Self::Other(reading, _) => reading,
+        }
+    }
+
+    pub(crate) const fn reading_mut(&mut self) -> &mut Reading {
         match self {
             Self::Query(Checked { reading, .. }, _) | Self::Other(reading, _) => reading,
         }
@@ -37,6 +43,8 @@ pub(crate) struct Results<'a> {
     /// The reading of the `maxReplicasFrom` query, if the spec has one.
     pub cap: Option<Reading>,
     pub findings: Findings,
+    /// The indices of the queries that are not known to have had more than a default value, each with the reason (R4).
+    pub only_default: Vec<(usize, Cause)>,
     /// The other inputs, and those that the last decision has derived.
     pub details: Details,
 }
@@ -81,6 +89,7 @@ impl<'a> Results<'a> {
         inputs.startup = target.startup;
         inputs.leaver = target.leaver.as_deref();
         inputs.has_old_replica_set = target.has_old_replica_set;
+        inputs.has_invalid_pause = spec.has_invalid_pause;
         let decision = inputs.decide(details, |metric, reading| host.forecast(metric, reading, target.now));
         host.state().1.cap = details.cap;
 

@@ -12,7 +12,8 @@ use autoscaler_api::convert::Calendar;
 use autoscaler_api::v1beta1::{OwnerCheck, Queue, ReadyPolicy, Spec};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
-use autoscaler_core::{Policy, Seconds};
+use autoscaler_core::{Policy, Seconds, WhenMissing};
+use autoscaler_promql::checks::Mean;
 use autoscaler_promql::{PlanError, PodLabels};
 use jiff::{SignedDuration, Timestamp};
 
@@ -38,6 +39,10 @@ pub struct CompiledSpec {
     pub flaws: Vec<String>,
     /// Whether the first of `flaws` describes mistakes that are likely enough for a Warning event (R45).
     pub has_likely_mistake: bool,
+    /// The metrics whose query looks like a mean although their target is `averageValue`, by name (R45).
+    pub means: Vec<(String, Mean)>,
+    /// Whether the annotation for a pause is not a time (R38).
+    pub has_invalid_pause: bool,
     /// Notes about settings that the operator overrides. They appear at the end of the summary.
     pub notes: Vec<String>,
     /// The valid schedules, if the spec has a time zone, schedules or a forecast.
@@ -166,6 +171,8 @@ impl CompiledSpec {
             metrics,
             flaws: Vec::new(),
             has_likely_mistake: false,
+            means: Vec::new(),
+            has_invalid_pause: false,
             notes: Vec::new(),
             schedules: None,
             planning: None,
@@ -196,6 +203,17 @@ impl CompiledSpec {
         self.queries().find(|metric| metric.name == name)
     }
 
+    /// Returns how a metric, or a query of the queue, treats an empty result.
+    pub(crate) fn when_missing(&self, metric: &CompiledMetric) -> WhenMissing {
+        match self.policy.metrics.iter().find(|it| it.name == metric.name()) {
+            Some(policy) => policy.when_missing,
+            None => metric
+                .as_query()
+                .and_then(|it| it.checks.when_missing)
+                .unwrap_or_default(),
+        }
+    }
+
     /// Returns the queries of `busyPods` and `maxReplicasFrom`.
     pub fn limiting_queries(&self) -> impl Iterator<Item = &QueryMetric> {
         let busy = self.busy_pods.iter().map(|busy| &busy.query);
@@ -213,11 +231,12 @@ impl CompiledSpec {
 
     /// Returns whether evaluations need to watch the target's pods.
     pub fn needs_pods(&self) -> bool {
-        // Before scaling to zero, the operator checks that a metric can wake the target. That check must recognize the
-        // series of the target's own pods.
+        // Before scaling to zero, the operator checks that a metric can wake the target. That check and the check of a
+        // mean must recognize the series of the target's own pods.
         let checks_waking = self.policy.bounds.sleeps_after().is_some() && !self.is_trusted_to_wake;
         let has_query = self.queries().next().is_some();
-        checks_waking && has_query || self.busy_pods.is_some() || self.metrics.iter().any(CompiledMetric::is_per_pod)
+        let recognizes_series = checks_waking && has_query || !self.means.is_empty();
+        recognizes_series || self.busy_pods.is_some() || self.metrics.iter().any(CompiledMetric::is_per_pod)
     }
 
     /// Returns the longest lookback of the queries whose scale-downs unready pods can block, if there are any (R2).

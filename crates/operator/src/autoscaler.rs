@@ -64,8 +64,6 @@ pub(crate) struct Autoscaler {
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
     pub events: VecDeque<(EventNote, Timestamp)>,
-    /// Whether the event `MetricNeverSeen` was queued since the last edit of the spec.
-    pub is_never_seen_reported: bool,
     /// The autoscaler's entry in the queue to the API server.
     pub queue_entry: QueueEntry,
     min_interval: Duration,
@@ -128,7 +126,6 @@ impl Autoscaler {
             rebalance: RebalanceState::from_status(status, now),
             status: StoredStatus::new(whole, snapshot.resource_version.clone(), owed),
             events,
-            is_never_seen_reported: false,
             queue_entry: QueueEntry::default(),
             min_interval,
             newest,
@@ -205,7 +202,6 @@ impl Autoscaler {
             // The spec was edited, so the snapshot's resourceVersion is newer than the one from the last status write.
             self.status.resource_version.clone_from(&snapshot.resource_version);
             self.events.extend(mistake_warning(&self.spec, self.latest));
-            self.is_never_seen_reported = false;
         } else if snapshot.requests.lint_ignore != self.snapshot.requests.lint_ignore {
             self.events.extend(mistake_warning(&self.spec, self.latest));
             self.status.mark_pending();
@@ -260,12 +256,13 @@ impl Autoscaler {
     }
 
     /// Chooses the sources for an evaluation. A change of sources counts as a gap in the history, because the earlier
-    /// recommendations came from other data (R27).
+    /// recommendations and series came from other data (R27).
     pub(crate) fn choose_sources(&mut self, sources: &Sources) {
         let Ok(spec) = &self.spec else { return };
         let chosen = sources.choose(spec.sources(), &self.snapshot.namespace);
         if chosen.identities != self.memory.sources.identities && self.memory.history.last_replicas.is_some() {
             self.reload_history(Continuity::Broken, self.latest);
+            self.memory.evaluation.queries_with_series.clear();
         }
         self.memory.sources = chosen;
     }

@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::metric::{Api, escaped, query};
 use self::metric_list::MetricList;
-pub(crate) use self::resource::requests;
+pub(crate) use self::resource::{cpu_limit, requests};
 use crate::api_server::client::RESPONSE_HEADER_TIMEOUT;
 use crate::api_server::guard::ApiGuard;
 use crate::api_server::resources::resolves_to;

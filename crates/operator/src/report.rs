@@ -6,9 +6,9 @@ pub(crate) mod status;
 
 use std::time::Duration;
 
+use autoscaler_api::MetricAutoscalerStatus;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
-use autoscaler_api::{MetricAutoscalerStatus, Mode};
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Cause, Replicas, explain};
 use jiff::Timestamp;
@@ -81,6 +81,11 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     let readiness_loss = autoscaler.memory.readiness_loss.encode();
     if autoscaler.status.readiness_loss != readiness_loss {
         autoscaler.status.readiness_loss = readiness_loss;
+        autoscaler.status.mark_pending();
+    }
+    let with_series = &autoscaler.memory.evaluation.queries_with_series;
+    if autoscaler.status.queries_with_series != *with_series {
+        autoscaler.status.queries_with_series.clone_from(with_series);
         autoscaler.status.mark_pending();
     }
     let accepted = autoscaler.status.accepted();
@@ -259,7 +264,7 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
         events.extend(busy_pods_removed(acted));
     }
     events.extend(taken_over(autoscaler, acted));
-    events.extend(never_seen(autoscaler, acted));
+    events.extend(never_seen(acted));
     keep_events(context, autoscaler, events, acted.at());
 }
 
@@ -281,22 +286,14 @@ fn taken_over(autoscaler: &Autoscaler, acted: &Acted) -> Option<EventNote> {
     ))
 }
 
-/// Returns a warning event if the target scales down although a query has had no series for hours. Such a query may be
-/// wrong, and would then never scale it up (R4, R25).
-fn never_seen(autoscaler: &mut Autoscaler, acted: &Acted) -> Option<EventNote> {
-    let Decided { decision, seen, .. } = acted.decided()?;
-    let is_followed =
-        matches!(acted.effect(), Effect::Scaled { .. }) || autoscaler.has_members() && seen.mode == Mode::Active;
-    if !is_followed || decision.desired >= decision.current {
+/// Returns a warning event if the target scales to zero although a query has never had series. Such a query may be
+/// wrong, and would then never wake it (R25).
+fn never_seen(acted: &Acted) -> Option<EventNote> {
+    if !matches!(acted.effect(), Effect::Scaled { to: Replicas::ZERO, .. }) {
         return None;
     }
-    let mut findings = decision.trail.findings.iter();
+    let mut findings = acted.decided()?.decision.trail.findings.iter();
     let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
-    // Further steps get no warning, but each scale to zero does.
-    let was_reported = std::mem::replace(&mut autoscaler.is_never_seen_reported, true);
-    if was_reported && decision.desired > Replicas::ZERO {
-        return None;
-    }
     let reason = reason::METRIC_NEVER_SEEN.to_owned();
     Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
 }

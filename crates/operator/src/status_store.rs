@@ -146,12 +146,11 @@ async fn apply(
     let mut whole = stored.whole(next);
     whole.operator_lease = Some(context.settings.lease.clone());
     let mut result = patch(context, snapshot, stored, json!(whole)).await;
-    // The previous release's CRD lacks only this field, and must keep the others.
-    if whole.replicas_reset.take().is_some()
-        && result
-            .as_ref()
-            .is_err_and(|error| OutdatedCrd::from_error(next, error).is_some())
-    {
+    // The CRDs of the last releases lack only these fields, and must keep the others.
+    if is_rejected(next, &result) && whole.queries_with_series.take().is_some() {
+        result = patch(context, snapshot, stored, json!(whole)).await;
+    }
+    if is_rejected(next, &result) && whole.replicas_reset.take().is_some() {
         result = patch(context, snapshot, stored, json!(whole)).await;
     }
     match result {
@@ -175,6 +174,11 @@ async fn apply(
         }
         result => result,
     }
+}
+
+fn is_rejected(status: &MetricAutoscalerStatus, result: &Result<String, CallError>) -> bool {
+    let error = result.as_ref().err();
+    error.is_some_and(|error| OutdatedCrd::from_error(status, error).is_some())
 }
 
 async fn patch(

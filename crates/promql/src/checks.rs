@@ -32,9 +32,9 @@
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
 //! | `corrected` | if samples are late, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
-//! | `never_seen.rs` | before a scale-down on a default result, without `whenMissing` | whether any selector had series (6 h) | warns if none had |
+//! | `never_seen.rs` | for a query with a default value, until it has had series | which selectors have series, or had some (6 h) | holds while no metric has had any |
+//! | `mean.rs` | before a scale-down on a mean with `averageValue` | whether the target's pods have their own series | if so, holds |
 //! | `wake_check.rs` | before a scale to zero | where the series come from (6 h) | keeps a replica if nothing could wake the target |
-//! | `ended.rs` | after a scale to zero, for an empty or default result | whether the series ended with the last pod | if so, the result does not count as 0 |
 //! | `timing.rs` | now and then, between evaluations | the times of recent samples | evaluations follow the scrape; late samples get probed |
 //!
 //! `probe/snapshots` has the PromQL of those that the README's autoscaler can send. It has no long range, no default
@@ -49,6 +49,7 @@ pub mod facts;
 mod inspect;
 mod jobs;
 mod loss;
+mod mean;
 mod never_seen;
 mod probe;
 mod probing;
@@ -71,11 +72,12 @@ use crate::response::QueryResult;
 pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
+pub use mean::Mean;
 pub use ranges::check_rates;
 use selected::Selected;
 pub use supplier::{KnownPods, SeriesLabels, Supplier};
 pub use timing::SampleTimes;
-pub use wake_check::{ENDS_WITHIN, Origin, would_wake};
+pub use wake_check::{Origin, would_wake};
 
 /// How long after its last sample a scrape target or a pod is still expected to supply a selector's series.
 pub const HISTORY: SignedDuration = SignedDuration::from_hours(6);
@@ -190,11 +192,7 @@ impl Checked {
     /// Records `cause`, and turns a Fresh reading into a Partial one, which can only scale up. A reading that is
     /// already Partial keeps its `PartialCause`.
     fn hold(&mut self, cause: Cause, context: &ProbeContext) {
-        if let Reading::Fresh { value, .. } = self.reading {
-            let value = self.reading.value_for_scale_up().unwrap_or(value);
-            let cause = cause.to_partial(context.workload.replicas);
-            self.reading = Reading::Partial { value, cause };
-        }
+        cause.hold(&mut self.reading, context.workload.replicas);
         self.causes.push(cause);
     }
 }

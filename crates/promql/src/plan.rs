@@ -41,6 +41,7 @@ pub(crate) use joins::AND_SAME_SERIES;
 pub use leaf::Leaf;
 use literals::MaskedQuery;
 pub(crate) use load::{Aggregation, Measure};
+pub(crate) use mean::Averaged;
 pub use pitfalls::Pitfall;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
@@ -156,7 +157,7 @@ pub struct QueryPlan {
     pub is_mean: bool,
     /// Whether the result is a quantile, which does not increase with the number of pods either.
     pub is_quantile: bool,
-    /// The aggregation of the result, and what it measures. Only advice depends on this guess.
+    /// The aggregation of the result, and what it measures. This is a guess from the text.
     pub(crate) load: Option<(Aggregation, Measure)>,
     /// The metrics whose values make up the result.
     pub(crate) measured: Vec<String>,
@@ -332,6 +333,12 @@ impl PlannedQuery {
             Pitfall::RawMetric(name) => Some(name),
             _ => None,
         })
+    }
+
+    /// Returns the metrics over whose series the query divides the load, if it does.
+    pub(crate) fn averaged(&self) -> Option<Averaged> {
+        self.plan().ok()?;
+        on_a_thread(PARSER_STACK_BYTES, || Ok(mean::averaged(self.text()))).ok()?
     }
 
     /// Returns whether the result still depends on any series when the selectors in `gone` match nothing.

@@ -6,11 +6,10 @@
 use std::time::Duration;
 
 use autoscaler_testkit::prometheus::PrometheusOptions;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::test_env::{Operator, TestEnv, assert_mentions};
+use crate::test_env::{Operator, TestEnv};
 
 const SCRAPE: Duration = Duration::from_secs(15);
 const ALL_ALONG: (u64, u64) = (40, 0);
@@ -224,54 +223,5 @@ async fn r2_unready_pods_keep_the_replicas_unless_another_workload_supplies_the_
         assert_eq!(env.replicas("StatefulSet", "web").await, 10);
     } else {
         scales_quietly_to(&env, &operator, 3).await;
-    }
-}
-
-/// The target has slept for 20 minutes. `ended` is the time at which the series of `lag` ended.
-#[rstest]
-#[case::with_the_last_pod("sum(lag)", 19, true)]
-#[case::behind_a_default_value("sum(lag) or vector(0)", 19, true)]
-#[case::when_the_queue_was_empty("sum(lag)", 26, false)]
-#[case::long_after_the_last_pod("sum(lag)", 8, false)]
-#[case::of_the_targets_own_pods("(sum(in_flight) or vector(0)) + (sum(lag) or vector(0))", 26, false)]
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r25_series_that_ended_with_the_last_pod_raise_a_warning(
-    #[case] query: &str,
-    #[case] ended: u64,
-    #[case] warns: bool,
-) {
-    let mut store = Store::default();
-    store.target(r#"job="kafka",instance="exporter:80""#, 0.0, false);
-    store.add(r#"lag{job="kafka",instance="exporter:80"}"#, (40, ended), 0.0);
-    store.add(r#"in_flight{job="web",instance="a:80",pod="web-0"}"#, (40, 19), 0.0);
-    let env = TestEnv::with_prometheus("asleep", store.0).await;
-    env.workload("StatefulSet", "web", 0).await;
-    let operator = env.operator().await;
-    let prometheus = json!({"query": query, "lookBackSeconds": 1});
-    let metric =
-        json!({"name": "lag", "prometheus": prometheus, "target": {"averageValue": 100}, "whenMissing": "Zero"});
-    let spec = json!({"minReplicas": 0, "metrics": [metric]});
-    env.create(&env.beta("StatefulSet", "web", spec)).await;
-    env.wait_condition("web", "Ready", "True", "Asleep").await;
-    let asleep = env.wait_status("web", "asleepSince", |status| status.asleep_since.clone());
-    let since = Time(asleep.await.0 - Duration::from_mins(20));
-    let operator = env
-        .restart_with_status(operator, "web", |status| status.asleep_since = Some(since))
-        .await;
-    // A new operator does not trust an empty result at once.
-    operator.wait_evaluations(6).await;
-    let events = env.typed("get events --field-selector=type=Warning", "").await.unwrap();
-    if warns {
-        assert_mentions(&events, &["MetricMissing"]);
-        let message = env
-            .wait_condition("web", "ScalingActive", "False", "MetricMissing")
-            .await;
-        assert_mentions(&message, &["lag", "last pod", "minReplicas: 1"]);
-        env.edit("web", json!({"spec": {"minReplicas": 1}})).await;
-        env.wait_wanted("StatefulSet", "web", 1).await;
-    } else {
-        env.wait_condition("web", "Ready", "True", "Asleep").await;
-        assert!(!events.contains("last pod"), "{events}");
     }
 }

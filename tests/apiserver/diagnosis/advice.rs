@@ -2,6 +2,7 @@
 
 mod closed_loop;
 mod inflated;
+mod low_results;
 mod queries;
 mod remedies;
 mod setup;

@@ -85,6 +85,17 @@ async fn r38_only_a_later_time_pauses_and_a_malformed_one_gives_one_warning() {
         events.iter().map(|it| it.type_.as_deref()).collect::<Vec<_>>(),
         [Some("Warning"); 2]
     );
+    // The user wanted the replicas to stay.
+    env.set_load(400.0).await;
+    let message = env
+        .wait_condition("web", "ScalingLimited", "True", "ScaleDownLimit")
+        .await;
+    assert!(message.contains("paused-until"), "{message}");
+    assert_eq!(env.replicas("Deployment", "web").await, 5);
+    pause_until(&env, "").await;
+    env.wait_wanted("Deployment", "web", 4).await;
+    env.set_load(500.0).await;
+    env.wait_wanted("Deployment", "web", 5).await;
 
     for (text, shown) in [
         (" 2099-01-01 18:00+01:00\n", "2099-01-01T17:00:00Z"),

@@ -332,6 +332,7 @@ fn limit_word(cause: &LimitCause) -> &'static str {
         LimitCause::Rollout(Rollout::GenerationLags) => "generation-lags",
         LimitCause::Rollout(Rollout::Updating { .. }) => "rollout",
         LimitCause::ClockSkew { .. } => "clock-skew",
+        LimitCause::InvalidPause => unreachable!("no scenario has annotations"),
         LimitCause::DataGap { uncertain: false, .. } => "data-gap",
         LimitCause::DataGap { uncertain: true, .. } => "data-gap-uncertain",
         LimitCause::AwaitsSamples { .. } => "awaits-samples",

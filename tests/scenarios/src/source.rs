@@ -3,10 +3,10 @@
 use std::cell::Cell;
 
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, FailureClass, Quantity, Reading};
+use autoscaler_core::{Cause, Failure, FailureClass, Quantity, Reading, TargetKind};
 use autoscaler_evaluation::Source;
 use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
-use autoscaler_promql::checks::{self, DOWN_AFTER};
+use autoscaler_promql::checks::{self, DOWN_AFTER, Mean};
 use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
 use jiff::SignedDuration;
 
@@ -92,18 +92,16 @@ impl Source for ScenarioSource<'_> {
         checks::would_wake(&metric.query, |_| async { Ok(self.probes(metric).origin()) }).await
     }
 
-    async fn ended_with_last_pod(
-        &self,
-        _: &QueryMetric,
-        _: SignedDuration,
-        _: Option<&PodNames>,
-    ) -> Result<Option<Cause>, Failure> {
-        // No series of a scenario depends on the scale to zero.
-        Ok(None)
+    async fn never_seen(&self, _: &QueryMetric, _: bool) -> Result<Option<String>, Failure> {
+        unreachable!("no query of a scenario has a default result")
     }
 
-    async fn never_seen(&self, _: &QueryMetric) -> Option<Cause> {
-        unreachable!("no query of a scenario has a default result")
+    async fn is_not_a_total(&self, _: &QueryMetric, _: &Mean, _: &ProbeContext) -> Result<bool, Failure> {
+        unreachable!("a scenario does not look for mistakes in its queries")
+    }
+
+    fn cpu_limit(&self, _: &Resource, _: TargetKind) -> Option<f64> {
+        unreachable!("every metric of a scenario is a query")
     }
 
     async fn recent_latency(&self, _: &QueryMetric, _: SignedDuration) -> Option<Quantity> {

@@ -37,7 +37,7 @@ pub const OPERATION_ABORTED: &str = "OperationAborted";
 pub const OPERATION_ABANDONED: &str = "OperationAbandoned";
 /// The event reason for a liveness probe that fails while a member leaves, or a preStop hook that makes it leave.
 pub const UNSAFE_LIVENESS_PROBE: &str = "UnsafeLivenessProbe";
-/// The event reason for a scale-down that is based on a query that has returned no series for six hours.
+/// The event reason for a scale to zero that is based on a query that has never had series.
 pub const METRIC_NEVER_SEEN: &str = "MetricNeverSeen";
 /// The event reason for a query that probably gives a wrong replica count.
 pub const SUSPICIOUS_QUERY: &str = "SuspiciousQuery";
@@ -116,11 +116,11 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         SUSPICIOUS_QUERY,
-        "A query seems to read a counter without a rate, or a metric seems not to suit the type of its target. The message has the remedy, and the operator still follows the spec. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
+        "A query seems to read a counter without a rate, or a metric seems not to suit the type of its target. The message has the remedy. If the series show that the result is too low, the metric also blocks scaling down. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
     ),
     (
         METRIC_NEVER_SEEN,
-        "The operator has scaled the target to zero, or down on the constant of `or vector(0)`, although the query has had no series for 6 hours. If the query is wrong, the target never scales up again. Always a Warning.",
+        "The operator has scaled the target to zero with `whenMissing: Zero`, although the query has never had series. If the query is wrong, the target never scales up again. Always a Warning.",
     ),
     (
         BUSY_PODS_REMOVED,
@@ -140,7 +140,7 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
     (
         INVALID_ANNOTATION,
-        "The annotation metricautoscaler.dev/paused-until is not an RFC 3339 time, and pauses nothing. Always a Warning.",
+        "The annotation metricautoscaler.dev/paused-until is not an RFC 3339 time. It blocks scaling down, but pauses nothing else. Always a Warning.",
     ),
 ];
 
@@ -263,11 +263,11 @@ reasons! {
     SCALE_UP_LIMIT = "ScaleUpLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleUp. With selectPolicy: Disabled the \
          target never scales up. If Ready has the reason Contended, follow its message.";
-    /// The policies of behavior.scaleDown do not allow a further scale-down now, or another writer reverts the
-    /// operator's changes (see Contended).
+    /// The policies of behavior.scaleDown do not allow a further scale-down now, another writer reverts the
+    /// operator's changes (see Contended), or the annotation metricautoscaler.dev/paused-until is not a time.
     SCALE_DOWN_LIMIT = "ScaleDownLimit", LIMITED,
         "Wait until the period has passed, or allow larger steps in behavior.scaleDown. With selectPolicy: Disabled \
-         the target never scales down. If Ready has the reason Contended, follow its message.";
+         the target never scales down. For the other causes, follow the message.";
     /// A metric cannot be trusted, so the target does not scale down. The message names the metric, what is wrong with
     /// it, and since when.
     SCALE_DOWN_BLOCKED_BY_METRIC = "ScaleDownBlockedByMetric", LIMITED,

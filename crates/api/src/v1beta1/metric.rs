@@ -116,10 +116,10 @@ pub struct Metric {
     pub max_sample_age_seconds: Option<i32>,
 
     /// How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or
-    /// vector(0)` counts as Zero, and a 0 from an adapter means that there is no work.
+    /// vector(0)` counts as Zero once a metric has had series, and a 0 from an adapter means that there is no work.
     ///
-    /// Hold: the load is unknown, so the target does not scale down. If you set Hold explicitly, a 0 from an adapter
-    /// also keeps the last replica.
+    /// Hold: the load is unknown, so the target does not scale down, and a sleeping one gets one replica after five
+    /// minutes. If you set Hold explicitly, a 0 from an adapter also keeps the last replica.
     ///
     /// Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole
     /// lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape

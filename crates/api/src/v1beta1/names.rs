@@ -65,7 +65,7 @@ fn label(text: &str) -> String {
 }
 
 /// Returns the FNV-1a hash in hex. The hash must be the same in every operator version, because the status stores it.
-fn digest(of: &Value) -> String {
+pub fn digest(of: &impl ToString) -> String {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     format!("{:08x}", of.to_string().bytes().fold(0x811c_9dc5, step))
 }

@@ -26,6 +26,12 @@ pub struct Status {
     // A namespace has at most 63 characters, and the name of a Lease 253.
     #[schemars(length(max = 317))]
     pub operator_lease: Option<String>,
+    /// The digests of the queries that have had series, if a query can return a default value such as vector(0). That
+    /// value causes no scale-down until a metric has had series.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // Eight metrics and five queries of a queue, each with eight digits and a space.
+    #[schemars(length(max = 128))]
+    pub queries_with_series: Option<String>,
     /// The replicas that turned unready, and their recent recoveries, in a compact format. They can block a
     /// scale-down, even after a restart of the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,6 +63,14 @@ pub struct ReplicasReset {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub repeated_until: Option<Time>,
+}
+
+impl Status {
+    /// Returns the digests in [`Self::queries_with_series`].
+    pub fn digests_with_series(&self) -> Vec<String> {
+        let digests = self.queries_with_series.iter().flat_map(|text| text.split_whitespace());
+        digests.map(str::to_owned).collect()
+    }
 }
 
 impl From<MetricAutoscalerStatus> for Status {

@@ -1,7 +1,8 @@
-//! Blocks scaling down regardless of the metrics. There are four causes:
+//! Blocks scaling down regardless of the metrics. There are five causes:
 //!
 //! - a rollout (R18)
 //! - clock skew (R17)
+//! - a pause whose end is not a time (R38)
 //! - a gap in the data of a query that cannot be probed (R2)
 //! - samples that predate the last scale-down (R10)
 //!
@@ -36,14 +37,15 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Returns the lock that does not depend on the metrics, if any: a rollout or clock skew.
+    /// Returns the lock that does not depend on the metrics, if any.
     fn target_lock(&self) -> Option<LimitCause> {
         let rollout = self
             .observation
             .rollout
             .filter(|rollout| rollout.is_in_progress(self.now));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
-        rollout.map(LimitCause::Rollout).or(skew)
+        let pause = self.transitions.has_invalid_pause.then_some(LimitCause::InvalidPause);
+        rollout.map(LimitCause::Rollout).or(skew).or(pause)
     }
 
     pub(super) fn is_rolling_out(&self) -> bool {

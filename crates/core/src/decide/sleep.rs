@@ -7,6 +7,7 @@ use jiff::Timestamp;
 
 use super::Pipeline;
 use crate::decision::{Basis, MetricStep, Part, Proposal, Rescale};
+use crate::finding::wake_time;
 use crate::history::{LastReplica, Sleep};
 use crate::policy::Source;
 use crate::ratio::Ratio;
@@ -63,9 +64,10 @@ impl Pipeline<'_> {
             });
             return self.finish(min, None);
         }
-        // A schedule removes the last replica without checking that a metric could wake the target. So start one
-        // replica, and let the usual rule decide whether it can go.
-        let least = Replicas::new(self.details.was_switched_off.into());
+        // Work may wait unseen if the metrics have no series, or if a schedule has removed the last replica without the
+        // wake check. So start one replica, and let the usual rule decide whether it can go.
+        let is_due = wake_time(&self.details.findings).is_some_and(|at| at <= self.now);
+        let least = Replicas::new((is_due || self.details.was_switched_off).into());
         let wanted = self.read_and_merge().proposal.unwrap_or(Replicas::ZERO).max(least);
         if wanted == Replicas::ZERO {
             return self.finish(wanted, None);

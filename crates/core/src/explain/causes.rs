@@ -228,10 +228,27 @@ pub fn cause(cause: &Cause) -> String {
         Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
             empty result means no load"
             .to_owned(),
-        Cause::EndedWithLastPod { selector } => format!(
-            "the series of {} ended when the target's last pod stopped, so new work may not wake the target: configure \
-             the exporter to report them while no consumer is connected, or set minReplicas: 1",
-            short(selector)
+        Cause::OnlyDefault { selector } => {
+            let found = match selector {
+                Some(selector) => format!(
+                    "{} has never had series, so the result is a default value",
+                    short(selector)
+                ),
+                None => "the query has only ever returned 0, which may be a default value".to_owned(),
+            };
+            format!("{found}: correct the query or its source, or set whenMissing: Zero if no series means no load")
+        }
+        Cause::NotATotal => "the result is not a total, so with averageValue it recommends too few replicas: correct \
+            the metric as the summary says or, if it is right, annotate with \
+            metricautoscaler.dev/lint-ignore=UnreachableTarget"
+            .to_owned(),
+        Cause::AboveCpuLimit => "the target value is above the pods' CPU limit, so fewer pods could not carry the \
+            current usage: lower the target value, or raise the limit"
+            .to_owned(),
+        Cause::NothingShowsWork { wakes_at } => format!(
+            "no metric could show work, so one replica starts at {}: check the metric and its exporter, or set \
+             whenMissing: Zero if an empty result means no work",
+            time(*wakes_at)
         ),
         Cause::NoReadyPod => "the target has no Ready pod that could export them".to_owned(),
         Cause::OutdatedLatency { recent, may_step } => match recent {

@@ -35,6 +35,9 @@ pub fn limit(limit: &Limit) -> String {
             let apart = span(skew.abs());
             format!("the clocks of the operator and the API server differ by {apart}, so scaling down is blocked")
         }
+        LimitCause::InvalidPause => {
+            "paused-until is not a time, so scaling down is blocked: correct or remove that annotation".to_owned()
+        }
         LimitCause::DataGap { metric, uncertain } => {
             let gap = if *uncertain {
                 format!("{UNCERTAIN}: metric {metric} may have had a gap and read low")

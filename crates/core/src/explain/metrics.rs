@@ -332,6 +332,7 @@ fn metric_at_zero(decision: &Decision, step: &MetricStep) -> String {
             )
         }
         (None, _) if step.target.is_some() => format!("metric {name}: not measured without pods"),
+        (Some(_), None) if decision.wakes_without_series() => unusable(decision, step),
         (None, _) | (Some(_), None) => format!("{}, so it cannot wake the target", unusable(decision, step)),
     }
 }

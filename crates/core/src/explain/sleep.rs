@@ -16,6 +16,9 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
         return Some(format!("asleep since {since}: {schedule}"));
     }
     Some(match decision.trail.asked {
+        Asked::Unread { .. } if decision.wakes_without_series() => {
+            format!("asleep since {since}: {}", reason(decision)?)
+        }
         Asked::Unread { .. } if decision.has_arrivals() => format!(
             "asleep since {since}, and only new arrivals wake the target: {}",
             reason(decision)?
@@ -33,10 +36,11 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
     })
 }
 
-/// Describes a wake-up that no metric, minimum or fallback asks for. Only the end of a schedule causes one.
+/// Describes a wake-up that has no other cause than the end of a schedule.
 pub(super) fn after_schedule(decision: &Decision) -> Option<String> {
     let has_other_cause = decision.merged().is_some_and(|(_, wanted)| wanted > Replicas::ZERO)
         || decision.floor().is_some()
+        || decision.wakes_without_series()
         || decision.schedule().is_some();
     (decision.is_asleep() && decision.change().is_some() && !has_other_cause)
         .then(|| "the schedule that switched the target off has ended".to_owned())

@@ -226,6 +226,7 @@ fn each_limit_has_a_message() {
         LimitCause::ClockSkew {
             skew: SignedDuration::from_secs(-20),
         },
+        LimitCause::InvalidPause,
         data_gap(false),
         data_gap(true),
         LimitCause::AwaitsSamples {

@@ -192,6 +192,7 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
         | LimitCause::Disabled { .. }
         | LimitCause::Rollout(_)
         | LimitCause::ClockSkew { .. }
+        | LimitCause::InvalidPause
         | LimitCause::Min
         | LimitCause::Max => false,
     });

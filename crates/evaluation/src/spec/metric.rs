@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec};
+use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec, digest};
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{WhenMissing, WhenNan};
 use autoscaler_promql::{Pick, PlannedQuery, PodLabels, ProbeContext};
@@ -124,6 +124,20 @@ impl QueryMetric {
     /// Returns whether the query has a result without any series, as `... or vector(0)` does.
     pub fn has_constant(&self) -> bool {
         self.query.plan().is_ok_and(|plan| plan.has_constant)
+    }
+
+    /// Returns whether a result without series may count as a number. A query that cannot be probed may have a constant.
+    pub(crate) fn may_have_default(&self) -> bool {
+        self.has_constant() || self.query.has_unknown_series() || self.checks.when_missing == Some(WhenMissing::Zero)
+    }
+
+    /// Returns a digest of all that determines the query's series. The status stores it, so it must never change.
+    pub(crate) fn digest(&self) -> String {
+        let mut parts = vec![self.source.as_str(), self.query.text()];
+        for (name, value) in self.query.pick().into_iter().flat_map(|Pick(labels)| labels) {
+            parts.extend([name.as_str(), value]);
+        }
+        digest(&parts.join("\n"))
     }
 
     /// Returns whether the data checks need the target's state even if the replica count does not change. They need it

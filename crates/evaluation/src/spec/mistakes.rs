@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use autoscaler_api::v1beta1::Spec;
 use autoscaler_core::{Policy, SelectPolicy, Target, TargetKind};
+use autoscaler_promql::checks::Mean;
 use autoscaler_promql::mistakes::{
     LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, SeriesShape, advised_range, ignored_rules,
 };
@@ -17,6 +18,9 @@ impl CompiledSpec {
         let mut likely = Vec::new();
         let mut rules = BTreeSet::new();
         for metric in self.metrics.iter() {
+            if let Some(mean) = suspected_mean(metric, &self.policy, lint_ignore) {
+                self.means.push((metric.name().to_owned(), mean));
+            }
             let Some(found) = mistake(metric, spec, &self.policy, lint_ignore) else {
                 continue;
             };
@@ -71,8 +75,7 @@ impl CompiledMetric {
 fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
     /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
     const LONGEST_QUERY: usize = 500;
-    let own = policy.metrics.iter().find(|it| it.name == metric.name());
-    let target = own.and_then(|it| it.target).map(Target::kind);
+    let target = target_kind(metric, policy);
     let mut candidates = match metric {
         CompiledMetric::Query(metric) => {
             let used = metric.query_use(target);
@@ -87,12 +90,11 @@ fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &
     };
     // First, because its remedy replaces the metric.
     candidates.insert(0, metric.aborts_leave(spec, policy));
-    let is_silenced = |kind: MistakeKind| ignored_rules(lint_ignore).any(|it| it.eq_ignore_ascii_case(kind.rule()));
     // A likely mistake comes before a hint.
     let mut found = candidates
         .into_iter()
         .flatten()
-        .filter(|found| !is_silenced(found.kind))
+        .filter(|found| !is_silenced(found.kind, lint_ignore))
         .min_by_key(|found| !found.is_likely)?;
     if let Remedy::Query { query, .. } = &mut found.remedy
         && query.len() > LONGEST_QUERY
@@ -100,4 +102,26 @@ fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &
         "what kubectl mas lint suggests".clone_into(query);
     }
     Some(found)
+}
+
+/// Returns what to check before a scale-down, if a query with `averageValue` does not look like a total.
+fn suspected_mean(metric: &CompiledMetric, policy: &Policy, lint_ignore: &str) -> Option<Mean> {
+    let (query, target) = (metric.as_query()?, target_kind(metric, policy));
+    if target != Some(TargetKind::AverageValue) || !query.checks.is_checked {
+        return None;
+    }
+    let found = query.query_use(target).wrong_target()?;
+    if is_silenced(found.kind, lint_ignore) {
+        return None;
+    }
+    Mean::new(&query.query)
+}
+
+fn target_kind(metric: &CompiledMetric, policy: &Policy) -> Option<TargetKind> {
+    let own = policy.metrics.iter().find(|it| it.name == metric.name())?;
+    own.target.map(Target::kind)
+}
+
+fn is_silenced(kind: MistakeKind, lint_ignore: &str) -> bool {
+    ignored_rules(lint_ignore).any(|it| it.eq_ignore_ascii_case(kind.rule()))
 }

@@ -88,7 +88,7 @@ pub(super) fn mistakes(
         .with_fixes(&[Fix::Zero])
         .filter(|_| !is_zero_anyway)
         .map(|better| {
-            let message = "or vector(0) turns a wrong name or label into no load, which scales down";
+            let message = "or vector(0) turns missing series into no load, which scales down";
             Mistake::new(Rule::OrVectorZero, QUERY, message)
                 .better(better)
                 .only_if("an empty result can mean lost data")

@@ -126,6 +126,7 @@ fn whole_status(base: MetricAutoscalerStatus, stored: &Value) -> v1beta1::Status
     let mut status = v1beta1::Status::from(base);
     status.effective_mode = serde_json::from_value(stored["effectiveMode"].clone()).ok();
     status.operator_lease = stored["operatorLease"].as_str().map(str::to_owned);
+    status.queries_with_series = stored["queriesWithSeries"].as_str().map(str::to_owned);
     status.readiness_loss = stored["readinessLoss"].as_str().map(str::to_owned);
     status.rebalance = serde_json::from_value(stored["rebalance"].clone()).ok();
     status.replicas_reset = serde_json::from_value(stored["replicasReset"].clone()).ok();

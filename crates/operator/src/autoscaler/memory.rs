@@ -85,6 +85,7 @@ impl Memory {
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         let mut evaluation = autoscaler_evaluation::Memory::default();
         evaluation.cap = status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until));
+        evaluation.queries_with_series = whole.digests_with_series();
         Self {
             readiness_loss: history.resume_readiness_loss(whole.readiness_loss.as_deref(), not_ready_since, when.now),
             history,

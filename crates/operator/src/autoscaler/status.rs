@@ -33,6 +33,8 @@ pub(crate) struct StoredStatus {
     pub resource_version: String,
     /// The value of `status.readinessLoss`, which every write adds to the status.
     pub readiness_loss: Option<String>,
+    /// The digests of `status.queriesWithSeries`, which every write adds to the status.
+    pub queries_with_series: Vec<String>,
     /// The value of `status.effectiveMode`, which every write adds to the status.
     pub mode: Option<Mode>,
     /// The value of `status.rebalance`, which every write adds to the status.
@@ -152,6 +154,7 @@ impl StoredStatus {
     pub(crate) fn new(status: &v1beta1::Status, resource_version: String, owed: bool) -> Self {
         Self {
             readiness_loss: status.readiness_loss.clone(),
+            queries_with_series: status.digests_with_series(),
             mode: status.effective_mode,
             rebalance: status.rebalance.clone().map(Box::new),
             replicas_reset: status.replicas_reset.clone().map(Box::new),
@@ -176,6 +179,7 @@ impl StoredStatus {
     pub(crate) fn whole(&self, base: &MetricAutoscalerStatus) -> v1beta1::Status {
         let mut whole = v1beta1::Status::from(base.clone());
         whole.readiness_loss.clone_from(&self.readiness_loss);
+        whole.queries_with_series = (!self.queries_with_series.is_empty()).then(|| self.queries_with_series.join(" "));
         whole.effective_mode = self.mode;
         whole.rebalance = self.rebalance.as_deref().cloned();
         whole.replicas_reset = self.replicas_reset.as_deref().cloned();

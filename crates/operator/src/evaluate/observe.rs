@@ -111,7 +111,9 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         return Err(input.blocked(reason::TARGET_NOT_FOUND, input.snapshot.finalizer_advice()));
     }
     let mut target = target.map_err(unreadable)?;
-    spec.flaws.extend(input.snapshot.requests.invalid_pause_message());
+    let invalid_pause = input.snapshot.requests.invalid_pause_message();
+    spec.has_invalid_pause = invalid_pause.is_some();
+    spec.flaws.extend(invalid_pause);
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;

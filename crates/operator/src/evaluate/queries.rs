@@ -1,9 +1,10 @@
 //! Answers the queries and probes of an evaluation, from Prometheus and the metrics APIs.
 
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, Quantity, Reading};
+use autoscaler_core::{Cause, Failure, Quantity, Reading, TargetKind};
 use autoscaler_evaluation::Source;
 use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
+use autoscaler_promql::checks::{KnownPods, Mean};
 use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
 use jiff::SignedDuration;
 
@@ -17,6 +18,13 @@ pub(crate) struct Queries<'a> {
     pub metrics_api: &'a MetricsApi,
     pub seen: &'a Seen,
     pub timeout: QueryDeadline,
+}
+
+impl Queries<'_> {
+    /// Returns the names and addresses of the target's pods.
+    fn addresses(&self) -> Vec<String> {
+        self.seen.known_pods().iter().flat_map(TargetPod::addresses).collect()
+    }
 }
 
 impl Source for Queries<'_> {
@@ -52,6 +60,10 @@ impl Source for Queries<'_> {
         metrics_api::requests(resource, self.seen.known_pods())
     }
 
+    fn cpu_limit(&self, resource: &Resource, unit: TargetKind) -> Option<f64> {
+        metrics_api::cpu_limit(resource, unit, self.seen.known_pods())
+    }
+
     async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked {
         let Ok(prometheus) = self.seen.sources.client(&metric.source) else {
             return measured;
@@ -76,9 +88,23 @@ impl Source for Queries<'_> {
         found
     }
 
-    async fn never_seen(&self, metric: &QueryMetric) -> Option<Cause> {
-        let prometheus = self.seen.sources.client(&metric.source).ok()?;
-        prometheus.never_seen(&metric.query, self.timeout.deadline).await
+    async fn never_seen(&self, metric: &QueryMetric, is_urgent: bool) -> Result<Option<String>, Failure> {
+        let prometheus = self.seen.sources.client(&metric.source)?;
+        prometheus
+            .never_seen(&metric.query, is_urgent, self.timeout.deadline)
+            .await
+    }
+
+    async fn is_not_a_total(&self, metric: &QueryMetric, mean: &Mean, context: &ProbeContext) -> Result<bool, Failure> {
+        let prometheus = self.seen.sources.client(&metric.source)?;
+        let pods = KnownPods {
+            names: context.pod_names.as_ref(),
+            addresses: &self.addresses(),
+            ..KnownPods::default()
+        };
+        prometheus
+            .is_not_a_total(mean, pods, context.workload, self.timeout.deadline)
+            .await
     }
 
     async fn would_wake(&self, metric: &QueryMetric, names: Option<&PodNames>) -> Result<Option<Cause>, Cause> {
@@ -89,22 +115,8 @@ impl Source for Queries<'_> {
         let Ok(prometheus) = self.seen.sources.client(&metric.source) else {
             return cannot("its source is not configured".to_owned());
         };
-        let addresses: Vec<String> = self.seen.known_pods().iter().flat_map(TargetPod::addresses).collect();
-        let deadline = self.timeout.deadline;
+        let (addresses, deadline) = (self.addresses(), self.timeout.deadline);
         prometheus.would_wake(&metric.query, &addresses, names, deadline).await
-    }
-
-    async fn ended_with_last_pod(
-        &self,
-        metric: &QueryMetric,
-        asleep_for: SignedDuration,
-        names: Option<&PodNames>,
-    ) -> Result<Option<Cause>, Failure> {
-        let prometheus = self.seen.sources.client(&metric.source)?;
-        let deadline = self.timeout.deadline;
-        prometheus
-            .ended_with_last_pod(&metric.query, asleep_for, names, deadline)
-            .await
     }
 
     async fn recent_latency(&self, metric: &QueryMetric, period: SignedDuration) -> Option<Quantity> {

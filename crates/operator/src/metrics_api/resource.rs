@@ -2,7 +2,7 @@
 //! `metrics/client.go`).
 
 use autoscaler_core::per_pod::Pod;
-use autoscaler_core::{Failure, FailureClass, Quantity};
+use autoscaler_core::{Failure, FailureClass, Quantity, TargetKind};
 use autoscaler_evaluation::spec::Resource;
 
 use super::metric_list::Item;
@@ -29,6 +29,24 @@ pub(crate) fn requests(resource: &Resource, pods: &[TargetPod]) -> Result<Vec<Po
             })
         })
         .collect()
+}
+
+/// Returns the highest CPU limit of the pods, in cores or in percent of the request. Returns `None` for another
+/// resource, and if a container has no limit.
+pub(crate) fn cpu_limit(resource: &Resource, unit: TargetKind, pods: &[TargetPod]) -> Option<f64> {
+    if resource.name != "cpu" {
+        return None;
+    }
+    let mut limits = Vec::new();
+    for own in pods.iter().filter(|own| !own.pod.terminating) {
+        let cores: Option<Quantity> = containers(resource, own).ok()?.iter().map(|it| it.cpu_limit).sum();
+        let cores = cores?.as_f64();
+        limits.push(match unit {
+            TargetKind::Utilization => 100.0 * cores / request(resource, own).ok()?.as_f64(),
+            TargetKind::AverageValue | TargetKind::Value => cores,
+        });
+    }
+    limits.into_iter().reduce(f64::max)
 }
 
 fn request(resource: &Resource, own: &TargetPod) -> Result<Quantity, Failure> {

@@ -214,6 +214,7 @@ fn limit_name(cause: &LimitCause) -> &'static str {
         LimitCause::Cooldown { .. } => "cooldown",
         LimitCause::Rollout(_) => "rollout",
         LimitCause::ClockSkew { .. } => "clock_skew",
+        LimitCause::InvalidPause => "invalid_pause",
         LimitCause::DataGap { .. } => "data_gap",
         LimitCause::AwaitsSamples { .. } => "awaits_samples",
         LimitCause::Min => "min",

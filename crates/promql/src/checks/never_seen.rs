@@ -1,6 +1,6 @@
-//! Checks whether a query that returns only its constant has had any series in the last hours (R4).
+//! Checks whether a query with a default value, such as `... or vector(0)`, has had series in the last hours (R4).
 
-use autoscaler_core::Cause;
+use autoscaler_core::Failure;
 use tokio::time::Instant;
 
 use super::HISTORY;
@@ -10,18 +10,42 @@ use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
 
 impl Prometheus {
-    /// Returns a warning if no selector has had a series within [`HISTORY`]. A failed or incomplete probe gives none.
-    pub async fn never_seen(&self, query: &PlannedQuery, deadline: Instant) -> Option<Cause> {
-        let leaves = &query.plan().ok()?.leaves;
+    /// Returns a selector without series, if the query can have returned nothing but its default value within
+    /// [`HISTORY`]. Unless the answer `is_urgent`, it may be five minutes old.
+    pub async fn never_seen(
+        &self,
+        query: &PlannedQuery,
+        is_urgent: bool,
+        deadline: Instant,
+    ) -> Result<Option<String>, Failure> {
+        let Ok(plan) = query.plan() else { return Ok(None) };
         let picked = Probe::picked(query);
-        for leaf in leaves {
-            let past = leaf.selector.within(&picked).range(HISTORY, leaf.offset);
-            let text = row("series", &format!("count(last_over_time({past}))")).into();
-            let response = self.fetch(RequestKind::PastProbe, &text, deadline).await.ok()?;
-            if response.warned || Rows::new(&response).ok()?.count("series").ok()? > 0 {
-                return None;
+        let current = if is_urgent {
+            RequestKind::Probe
+        } else {
+            RequestKind::PastProbe
+        };
+        let mut absent = Vec::new();
+        for leaf in &plan.leaves {
+            let selector = leaf.selector.within(&picked);
+            let past = format!("last_over_time({})", selector.range(HISTORY, leaf.offset));
+            // The current series usually decide, and the others cost more to read.
+            if !self
+                .has_series(current, &selector.instant(leaf.offset), deadline)
+                .await?
+                && !self.has_series(RequestKind::PastProbe, &past, deadline).await?
+            {
+                absent.push(leaf);
             }
         }
-        leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() })
+        let Some(first) = absent.first() else { return Ok(None) };
+        let gone: Vec<_> = absent.iter().map(|leaf| &leaf.selector).collect();
+        Ok((!query.depends_on_series_without(&gone)).then(|| first.name()))
+    }
+
+    async fn has_series(&self, kind: RequestKind, series: &str, deadline: Instant) -> Result<bool, Failure> {
+        let text = row("series", &format!("count({series})")).into();
+        let response = self.fetch(kind, &text, deadline).await?;
+        Ok(Rows::new(&response)?.count("series")? > 0)
     }
 }

@@ -1,7 +1,5 @@
 //! Checks whether a query would still show work while the target has no pods, so that it can wake the target (R25).
 
-mod ended;
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -21,7 +19,6 @@ use crate::pod_names::PodNames;
 use crate::prometheus::Prometheus;
 use crate::quoting::{escaped, quoted};
 use crate::response::Answer;
-pub use ended::ENDS_WITHIN;
 
 /// Where a selector's series came from in the last hours. If they have several origins, the variant that is listed last
 /// counts.

@@ -3,8 +3,55 @@
 
 use promql_parser::parser::value::ValueType;
 use promql_parser::parser::{
-    AggregateExpr, BinaryExpr, Call, Expr, MatrixSelector, ParenExpr, SubqueryExpr, UnaryExpr,
+    AggregateExpr, BinaryExpr, Call, Expr, LabelModifier, MatrixSelector, ParenExpr, SubqueryExpr, UnaryExpr, parse,
 };
+
+use super::literals::MaskedQuery;
+use super::load::{counts_pods, is_by_pod, measured};
+use super::rewrite::parts;
+use super::shape::any_part;
+
+/// The metrics over whose series a query divides the load.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Averaged {
+    pub names: Vec<String>,
+    /// Whether the query divides by them. Otherwise it takes their mean, or one of them.
+    pub is_divisor: bool,
+}
+
+/// Finds the outermost division or aggregation that could turn the series of several pods into the value of one.
+pub(super) fn averaged(text: &str) -> Option<Averaged> {
+    fn find(part: &mut Expr, query: &MaskedQuery<'_>) -> Option<Averaged> {
+        let adds_up = |it: &Expr| it.value_type() != ValueType::Scalar && !is_per_replica(it);
+        let (series, is_divisor) = match part {
+            Expr::Binary(BinaryExpr { op, rhs, .. }) if op.to_string() == "/" && (counts_pods(rhs) || adds_up(rhs)) => {
+                (rhs, true)
+            }
+            Expr::Aggregate(AggregateExpr { op, expr, .. })
+                if ["avg", "quantile", "max", "min"].contains(&op.to_string().as_str())
+                    && !any_part(expr, merges_pods) =>
+            {
+                (expr, false)
+            }
+            _ => return parts(part).into_iter().find_map(|inner| find(inner, query)),
+        };
+        let names = measured(series, query);
+        Some(Averaged { names, is_divisor })
+    }
+    let query = MaskedQuery::new(text);
+    find(&mut parse(&query.text).ok()?, &query)
+}
+
+/// Returns whether an expression is an aggregation whose series no longer belong to single pods.
+fn merges_pods(part: &Expr) -> bool {
+    let Expr::Aggregate(aggregate) = part else { return false };
+    match &aggregate.modifier {
+        Some(LabelModifier::Exclude(without)) => {
+            without.labels.iter().any(|label| label == "pod" || label == "instance")
+        }
+        Some(LabelModifier::Include(_)) | None => !is_by_pod(part),
+    }
+}
 
 pub(super) fn is_mean(expression: &Expr) -> bool {
     match expression {

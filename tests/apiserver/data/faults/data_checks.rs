@@ -105,12 +105,30 @@ async fn r4_empty_result_is_not_read_as_zero_while_ready_pods_are_not_scraped() 
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r25_a_query_that_never_had_series_scales_to_zero_with_one_warning() {
+async fn r25_a_query_that_never_had_series_scales_to_zero_only_with_when_missing_and_one_warning() {
     let env = TestEnv::with_prometheus("never-seen", PrometheusOptions::default()).await;
-    env.workload("Deployment", "web", 1).await;
-    let fields = scale_to_zero_spec(&metric("sum(mistyped) or vector(0)"), 1);
-    env.create(&env.beta("Deployment", "web", fields)).await;
+    env.workload("StatefulSet", "web", 1).await;
+    let exporter = Exporter::start();
+    exporter.set("busy", 0.0);
+    env.prometheus
+        .add_target("web", exporter.address(), &[("pod", "web-0")])
+        .unwrap();
+    let mut mistyped = metric("sum(mistyped) or vector(0)");
+    let fields = scale_to_zero_spec(&mistyped, 1);
+    env.create(&env.beta("StatefulSet", "web", fields)).await;
     let operator = env.operator().await;
+    env.wait_summary_mentions("web", &["holding at 1", "mistyped", "never had series"])
+        .await;
+    // The series of the target's own pod cannot wake it.
+    let mut own = metric("sum(busy)");
+    own["name"] = json!("own");
+    env.edit("web", json!({"spec": {"metrics": [mistyped, own]}})).await;
+    env.wait_summary_mentions("web", &["could not wake", "never had series"])
+        .await;
+    assert_eq!(env.replicas("StatefulSet", "web").await, 1);
+
+    mistyped["whenMissing"] = json!("Zero");
+    env.edit("web", json!({"spec": {"metrics": [mistyped]}})).await;
     env.wait_condition("web", "Ready", "True", "Asleep").await;
     operator.wait_evaluations(3).await;
     let events = env.events("web", "MetricNeverSeen").await;

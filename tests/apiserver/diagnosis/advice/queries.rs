@@ -166,31 +166,14 @@ async fn r45_backlog_gets_only_a_hint_and_the_annotation_silences_a_warning() {
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r4_scale_down_on_a_constant_gets_one_warning_only_if_the_query_never_had_series() {
+async fn r4_constant_scales_down_if_its_series_ended_before_the_autoscaler_was_created() {
     let env = busy_service().await;
     let _operator = env.operator().await;
-    for (name, selector, when_missing, warnings) in [
-        ("misspelt", "reqests", None, 1),
-        ("intended", "reqests", Some("Zero"), 0),
-        ("idle", "ended", None, 0),
-        ("outvoted", "reqests", None, 0),
-    ] {
-        let mut fields = on_query(&format!("sum({selector}) or vector(0)"));
-        fields["metrics"][0]["prometheus"]["lookBackSeconds"] = json!(1);
-        fields["metrics"][0]["whenMissing"] = json!(when_missing);
-        let mut replicas = 4;
-        if name == "outvoted" {
-            let other = json!({"name": "other", "prometheus": {"query": "count(up{job='web'})"}, "target": {"averageValue": 1}});
-            fields["metrics"].as_array_mut().unwrap().push(other);
-            replicas = 5;
-        }
-        let one_by_one = json!([{"type": "Pods", "value": 1, "periodSeconds": 1}]);
-        fields["behavior"] = json!({"scaleDown": {"stabilizationWindowSeconds": 0, "policies": one_by_one}});
-        env.workload("Deployment", name, replicas).await;
-        env.create(&env.beta("Deployment", name, fields)).await;
-        wait_events(&env, name, "SuccessfulRescale", 3).await;
-        assert_eq!(env.events(name, "MetricNeverSeen").await.len(), warnings, "{name}");
-    }
+    let mut fields = on_query("sum(ended) or vector(0)");
+    fields["metrics"][0]["prometheus"]["lookBackSeconds"] = json!(1);
+    env.workload("Deployment", "web", 4).await;
+    env.create(&env.beta("Deployment", "web", fields)).await;
+    env.wait_wanted("Deployment", "web", 1).await;
 }
 
 #[test]

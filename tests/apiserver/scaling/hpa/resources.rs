@@ -101,6 +101,34 @@ async fn r26_pending_resize_does_not_change_the_utilization(
     assert_eq!(env.replicas("Deployment", "web").await, 4);
 }
 
+/// Each of eight pods uses its whole limit, or a tenth of it. Either target value is above that limit.
+#[rstest]
+#[case::cores_for_millicores(json!({"averageValue": 400}), "500m", 8)]
+#[case::utilization(json!({"averageUtilization": 400}), "500m", 8)]
+#[case::idle(json!({"averageUtilization": 400}), "50m", 1)]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r45_cpu_target_above_the_limit_removes_no_pods_that_the_usage_needs(
+    #[case] target: Value,
+    #[case] usage: &str,
+    #[case] replicas: u32,
+) {
+    let env = TestEnv::with_metrics_apis("limit").await;
+    let resources = json!({"requests": {"cpu": "250m"}, "limits": {"cpu": "500m"}});
+    let spec = json!({"containers": [{"name": "app", "image": "none", "resources": resources}]});
+    deploy(&env, 8, spec, usage).await;
+    let operator = env.operator().await;
+    let metric = json!({"resource": {"name": "cpu", "target": target}});
+    env.create(&env.beta("Deployment", "web", json!({"metrics": [metric]})))
+        .await;
+    if replicas == 8 {
+        let message = env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric");
+        assert!(message.await.contains("CPU limit"));
+        operator.wait_evaluations(3).await;
+    }
+    env.wait_wanted("Deployment", "web", replicas).await;
+}
+
 /// The pod uses 300m of CPU. Its container `app` requests 50m, and `proxy` requests nothing. Before Kubernetes 1.38,
 /// the HPA adds the pod's overhead to these requests, and so reads too low.
 #[rstest]

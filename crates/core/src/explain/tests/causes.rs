@@ -106,7 +106,15 @@ fn each_data_check_has_its_own_message() {
             count,
         },
         Cause::UnsampledPods { count },
-        Cause::EndedWithLastPod { selector: selector() },
+        Cause::OnlyDefault {
+            selector: Some(selector()),
+        },
+        Cause::OnlyDefault { selector: None },
+        Cause::NotATotal,
+        Cause::AboveCpuLimit,
+        Cause::NothingShowsWork {
+            wakes_at: jiff::Timestamp::UNIX_EPOCH,
+        },
         Cause::FadingRates {
             selector: selector(),
             pods: ["web-0", "web-1"].map(str::to_owned).into(),

@@ -30,7 +30,9 @@ impl Requests {
             abort: written(annotations::ABORT),
             retry: written(annotations::RETRY),
             forget: written(annotations::FORGET).map(names).unwrap_or_default(),
-            paused_until: written(annotations::PAUSED_UNTIL).map(|text| text.parse().or(Err(text))),
+            paused_until: written(annotations::PAUSED_UNTIL)
+                .filter(|text| !text.is_empty())
+                .map(|text| text.parse().or(Err(text))),
             lint_ignore: written(LINT_IGNORE).unwrap_or_default(),
         }
     }
@@ -44,7 +46,7 @@ impl Requests {
     pub(crate) fn invalid_pause_message(&self) -> Option<String> {
         let text = self.paused_until.as_ref()?.as_ref().err()?;
         Some(format!(
-            "the annotation {} pauses nothing, because {:?} is not an RFC 3339 time: write a date, a time and a UTC \
+            "the annotation {} only blocks scaling down, because {:?} is not an RFC 3339 time: write a date, a time and a UTC \
              offset, such as 2027-01-31T18:00:00Z",
             annotations::PAUSED_UNTIL,
             clip(text.clone(), 64)

@@ -227,7 +227,7 @@ fn working_reason(decision: &Decision) -> &'static str {
 
 /// Explains why each metric is unusable. Mistakes in the queries come first, because they are the likely cause.
 fn no_usable_metric(Decided { decision, seen, .. }: &Decided) -> String {
-    let consequence = if decision.stays_asleep() && !decision.has_arrivals() {
+    let consequence = if decision.stays_asleep() && !decision.has_arrivals() && !decision.wakes_without_series() {
         ", so the target cannot wake"
     } else {
         ""
@@ -502,6 +502,7 @@ fn limit_reason(limit: &Limit) -> Option<&'static str> {
         LimitCause::Cooldown { .. } => Some(reason::COOLING_DOWN),
         LimitCause::Rollout(_) => Some(reason::ROLLOUT_IN_PROGRESS),
         LimitCause::ClockSkew { .. } => Some(reason::CLOCK_SKEW),
+        LimitCause::InvalidPause => Some(reason::SCALE_DOWN_LIMIT),
         LimitCause::DataGap { uncertain: false, .. } => Some(reason::DATA_GAP),
         LimitCause::AwaitsSamples { .. } => Some(reason::AWAITING_SAMPLES),
         LimitCause::Min => Some(reason::TOO_FEW_REPLICAS),

@@ -15,6 +15,7 @@ pub(crate) struct Container {
     pub(crate) name: String,
     /// The container's actual requests, which may differ from its spec during a resize.
     pub(crate) requests: Requests,
+    pub(crate) cpu_limit: Option<Quantity>,
 }
 
 /// Returns a pod's containers and sidecars. Sidecars are init containers that keep running.
@@ -25,6 +26,7 @@ pub(super) fn containers(pod: &Value) -> Vec<Container> {
         Some(Container {
             name: container["name"].as_str()?.to_owned(),
             requests: container_requests(pod, container),
+            cpu_limit: quantities(&container["resources"]["limits"]).remove("cpu"),
         })
     })
     .collect()
