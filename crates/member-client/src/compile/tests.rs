@@ -236,3 +236,17 @@ fn may_stay_ready_field_is_rejected_without_an_idle_question() {
     spec["subject"]["idle"] = json!({"http": {"path": "/"}, "expr": "json.idle"});
     assert!(compile(spec).unwrap().may_stay_ready());
 }
+
+/// An operation stores its profile's digest. With another one, an upgrade would abort the leaves in progress (M9).
+#[test]
+fn m9_built_in_profiles_keep_their_released_digests() {
+    let digests = BUILT_IN.map(|name| format!("{name} {}", built_in(name).unwrap().digest()));
+    let released = [
+        "vernemq 765b582fbcfec9e26bda55f987ac5399",
+        "etcd 8020b239710831d3c35a229874563c16",
+        "rabbitmq 3f277418da641bb30f870ec1ad6f9711",
+        "elasticsearch fff1c2dbc9eb46e28b4a48cdfb3c31e7",
+        "opensearch fff1c2dbc9eb46e28b4a48cdfb3c31e7",
+    ];
+    assert_eq!(digests, released);
+}
