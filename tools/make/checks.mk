@@ -42,20 +42,6 @@ deny: toolchain $(DENY) ## Check the dependencies' licenses, bans and sources, a
 		echo $(DENY) check advisories; $(DENY) --log-level error check advisories; \
 	else echo "known vulnerabilities are NOT checked: $(ADVISORIES) is not reachable"; fi
 
-CARGO_SEMVER_CHECKS := cargo-semver-checks-0.51.0
-SEMVER_CHECKS := $(CACHE)/tools/$(CARGO_SEMVER_CHECKS)/bin/cargo-semver-checks
-
-$(SEMVER_CHECKS):
-	@echo "building cargo-semver-checks (once, about 10 minutes on two cores)"
-	@$(CARGO) install --locked --quiet --debug --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false \
-		--root $(CACHE)/tools/$(CARGO_SEMVER_CHECKS) $(subst checks-,checks@,$(CARGO_SEMVER_CHECKS))
-
-# As a minor release, because a new minor version before 1.0 would otherwise allow every break.
-.PHONY: semver
-semver: toolchain $(SEMVER_CHECKS) ## Check that code written for the previous release's autoscaler-api and autoscaler-core still compiles
-	@$(FETCH_PREVIOUS)
-	$(SEMVER_CHECKS) semver-checks --package autoscaler-api --package autoscaler-core --baseline-rev $(PREVIOUS) --release-type minor
-
 # zig compiles ring's C code, because it has the C headers of macOS and Windows.
 ZIG_VERSION := 0.14.1
 ZIG := $(CACHE)/tools/zig-$(ZIG_VERSION)

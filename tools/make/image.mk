@@ -96,8 +96,6 @@ test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in bas
 # The release that an upgrade starts from: 0.9.0.
 PREVIOUS := aec898c098b0cb164c9de406ce8b6391039e3cf9
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
-# A shallow clone lacks the commit.
-FETCH_PREVIOUS := git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
 
 .PHONY: previous
 previous: $(CACHE)/previous/$(PREVIOUS)
@@ -106,7 +104,8 @@ previous: $(CACHE)/previous/$(PREVIOUS)
 # Builds the previous release's sources with this Makefile's flags, so that shared dependencies are compiled once.
 # The size limit of this version does not apply to it.
 $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
-	@$(FETCH_PREVIOUS)
+	@# A shallow clone lacks the commit.
+	@git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || git fetch --quiet --depth 1 origin $(PREVIOUS)
 	@rm -rf $@.new && mkdir -p $@.new/source
 	git archive $(PREVIOUS) | tar --extract --directory $@.new/source
 	@# Both versions have the same crate names, so cargo would reuse the other version's artifacts.

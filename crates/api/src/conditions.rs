@@ -7,7 +7,7 @@ pub mod feature;
 pub mod reason;
 
 use autoscaler_core::explain::whole_seconds;
-use autoscaler_core::{Failure, FailureClass, Question, Reading};
+use autoscaler_core::{Failure, FailureClass, Reading};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
@@ -208,10 +208,6 @@ pub const fn reason_of_reading(reading: &Reading) -> Option<&'static str> {
         Reading::NotANumber { .. } => Some(reason::METRIC_NOT_A_NUMBER),
         Reading::TooMany { .. } => Some(reason::METRIC_TOO_MANY_SERIES),
         Reading::Partial { .. } => Some(reason::METRIC_PARTIAL),
-        Reading::Failed(Failure {
-            question: Question::Probe,
-            ..
-        }) => Some(reason::PROBE_FAILED),
         Reading::Failed(Failure { class, .. }) => Some(reason_of_failure(*class)),
     }
 }

@@ -18,8 +18,6 @@ use autoscaler_core::{
 };
 
 pub use self::schedules::Calendar;
-#[expect(deprecated, reason = "the paths are released")]
-pub use crate::compat::v1alpha1_policy as policy;
 use crate::limits::{
     MAX_CLIENTS_PER_SECOND, MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY,
     MAX_WINDOW_SECONDS,

@@ -31,7 +31,6 @@
 pub mod annotations;
 pub mod autoscaler;
 pub mod behavior;
-mod compat;
 pub mod conditions;
 pub mod convert;
 pub mod error;
@@ -52,8 +51,6 @@ pub use v1beta1::{Autoscaler, Spec, Status};
 
 pub use autoscaler::{Cooldown, Fallback, Membership, MetricAutoscaler, MetricAutoscalerSpec, Mode, ScaleTargetRef};
 pub use behavior::{Behavior, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy};
-#[expect(deprecated, reason = "the paths are released")]
-pub use compat::{v1alpha1_parse as parse, v1alpha1_policy as policy};
 pub use error::SpecError;
 pub use metric::{Metric, MetricTarget, PerPod, PrometheusQuery, WhenMissing, WhenNan};
 pub use parse::Parsed;

@@ -10,8 +10,6 @@ use kube::core::DynamicObject;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-#[expect(deprecated, reason = "the paths are released")]
-pub use crate::compat::v1alpha1_parse as parse;
 use crate::{MetricAutoscalerSpec, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef, SpecError};
 
 /// The parts of an autoscaler object that could be parsed.

@@ -125,7 +125,6 @@ pub struct MembershipProfileSpec {
 /// The spec of a `MembershipProfile`, with every field that this release supports. A get and replace with
 /// [`MembershipProfile`] deletes the fields that only this type has.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProfileSpec {
     /// The fields for leaves and joins. In JSON, they are at the top level of the spec.
     #[serde(flatten)]

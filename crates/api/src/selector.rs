@@ -8,7 +8,6 @@ const MAX_QUOTED_CHARS: usize = 256;
 
 /// A syntax error in a label selector.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum SelectorError {
     /// The parentheses are unbalanced or nested.
     #[error("the parentheses do not match")]

@@ -36,8 +36,6 @@ pub use spec::{Autoscaler, OwnerCheck, ReadyPolicy, Spec};
 pub use status::{ReplicasReset, Status};
 
 use crate::SpecError;
-#[expect(deprecated, reason = "the paths are released")]
-pub use crate::compat::{MetricAutoscaler, MetricAutoscalerSpec, parse, policy};
 use crate::parse::{Parsed, parse_as};
 
 /// The name of this version.

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 /// A delay that doubles with each failure, up to a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Backoff {
     first: Duration,
     longest: Duration,

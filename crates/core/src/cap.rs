@@ -10,7 +10,6 @@ const KEPT_FOR: SignedDuration = SignedDuration::from_mins(5);
 
 /// An upper limit for the recommendation of the metrics and the forecast.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Cap {
     /// The query's result, rounded down.
     pub replicas: Replicas,
@@ -22,7 +21,6 @@ pub struct Cap {
 
 /// The effect of a cap that lowered a recommendation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CapStep {
     /// The cap.
     pub cap: Cap,

@@ -18,7 +18,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::decision::{Asked, Basis, LimitCause, Rescale};
 use crate::fight::Fight;
-use crate::history::{Contention, Restoration};
+use crate::history::Contention;
 use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
 pub use busy_pods::{busy_pods_removed, pod_delay};
@@ -347,11 +347,6 @@ fn reverted(Contention { reversals, .. }: Contention, by: Option<&str>, conseque
 /// Describes a change of the replica count by a tool that wrote the whole workload, or that keeps reverting it (R22).
 pub fn reset(Rescale { from, to }: Rescale, by: &str) -> String {
     format!("{by} reset spec.replicas from {from} to {to}: if that was not intended, {STOP_RESETS}")
-}
-
-/// Describes a [`Restoration`]. For example: "1 is below minReplicas (2), which is restored at 2026-11-22T12:00:00Z".
-pub fn restoration(Restoration { change, at }: Restoration) -> String {
-    format!("{}, which is restored at {}", corrected(change), time(at))
 }
 
 /// Formats a timestamp in whole seconds, as Kubernetes does.

@@ -10,7 +10,7 @@ use crate::{Decision, Direction, Policy};
 
 /// The time within which a writer that fights the operator reverts a change. A later reset, such as that of the next
 /// deployment, is corrected like any other external change.
-pub(crate) const SOON: SignedDuration = SignedDuration::from_secs(30);
+const SOON: SignedDuration = SignedDuration::from_secs(30);
 
 /// The time within which a writer reverts a change before the added pods are of any use.
 const AT_ONCE: SignedDuration = SignedDuration::from_secs(10);
@@ -24,7 +24,6 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_mins(1);
 
 /// A conflict with a writer that quickly reverts the operator's changes, and its effect on one decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Fight {
     /// The number of reverted changes, and the time at which the conflict ends unless there is another.
     pub contention: Contention,

@@ -15,7 +15,6 @@ use crate::{Failure, FailureClass, PartialCause, Quantity, Reading, Replicas};
 
 /// A problem that a check found, with the metric that it concerns and its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Finding {
     /// The name of the metric, unless the cause concerns the whole autoscaler.
     pub metric: Option<String>,
@@ -78,7 +77,6 @@ pub(crate) fn queue_load(findings: &[Finding]) -> Option<&QueueLoad> {
 /// The reason why a replica count is held, limited or corrected. Each `selector` field holds a PromQL selector
 /// of the query.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cause {
     /// A probe failed (R1).
     ProbeFailed(Failure),
@@ -140,16 +138,6 @@ pub enum Cause {
         result: Quantity,
         /// The result with all selectors read at the same time.
         aligned: Quantity,
-    },
-    /// Pods that were Ready have become unready, and the query's result leaves out their load. The operator reports
-    /// [`Self::UnreadyReplicas`] instead.
-    UnreadyPods {
-        /// The selector.
-        selector: String,
-        /// The number of pods.
-        count: Replicas,
-        /// The time at which this cause stops blocking a scale-down at the latest.
-        until: Timestamp,
     },
     /// The samples of a selector do not fill its range (R2).
     RangeNotFull {
@@ -325,7 +313,6 @@ const LONGEST_WAIT: SignedDuration = SignedDuration::from_mins(30);
 
 /// The range of a query, and the one that suits its scrape interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RangeAdvice {
     /// The range in the query.
     pub written: SignedDuration,
@@ -380,8 +367,6 @@ pub(crate) enum Lack {
     Range(SignedDuration),
     /// The series of this many scrape targets.
     Targets(usize),
-    /// The series of this many pods.
-    Pods(Replicas),
     /// The result of a probe, which failed.
     Probe(FailureClass),
 }
@@ -441,7 +426,6 @@ impl Cause {
             }
             Self::TargetDown { count, .. } => (Holds(Lack::Targets(count)), FaultAfter(FAULT_DELAY)),
             Self::BackendDown { pods: None, .. } => (Holds(Lack::Targets(1)), FaultAfter(FAULT_DELAY)),
-            Self::UnreadyPods { count, .. } => (Holds(Lack::Pods(count)), FaultAfter(FAULT_DELAY)),
 
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
@@ -542,8 +526,7 @@ impl Cause {
             Effect::Holds(Lack::Targets(count)) => PartialCause::TargetsDown { down: count as u64 },
             Effect::Holds(Lack::Range(look_back)) => PartialCause::YoungSeries { look_back },
             Effect::Holds(Lack::Probe(class)) => PartialCause::UnknownFill { class },
-            Effect::Holds(Lack::Pods(pods))
-            | Effect::Estimates {
+            Effect::Estimates {
                 pods,
                 have_resumed: false,
             } => PartialCause::FewerPods {

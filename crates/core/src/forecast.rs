@@ -43,7 +43,6 @@ const LONGEST_LEAD: i64 = 120;
 
 /// The expected load of one metric.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Forecast {
     /// The present load.
     pub level: Quantity,
@@ -57,7 +56,6 @@ pub struct Forecast {
 
 /// The forecast that a decision used for one metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ForecastStep {
     /// The metric's name.
     pub metric: String,
@@ -69,7 +67,6 @@ pub struct ForecastStep {
 
 /// The reason why a [`Forecaster`] has no forecast.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NoForecast {
     /// Fewer than two earlier days have data for this time of day.
     TooFewDays,
@@ -91,7 +88,6 @@ pub struct Horizon {
 ///
 /// It takes about 4.5 KiB. The week of history is dropped after learning, because the operator may hold 10,000 of these.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Forecaster {
     lead: i64,
     rises: Minutes,

@@ -29,7 +29,6 @@ use jiff::{SignedDuration, Timestamp};
 pub(crate) use changes::CONTENTION_SPAN;
 pub use changes::{Change, ChangeCause, Changes, Contention};
 pub use codec::DecodeHistoryError;
-pub use contention::Restoration;
 pub use readiness::{Readiness, ReadinessLoss, ReadyReplicas};
 pub use runs::{Run, Runs};
 pub use sleep::{LastReplica, Sleep};

@@ -17,7 +17,6 @@ use crate::{
 
 /// The settings, the readings and the history of one decision.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Inputs<'a> {
     /// The policy.
     pub policy: &'a Policy,

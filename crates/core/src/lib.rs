@@ -55,7 +55,6 @@
 
 mod backoff;
 pub mod cap;
-mod compat;
 pub mod decide;
 pub mod decision;
 pub mod explain;
@@ -82,8 +81,6 @@ mod standing;
 mod startup;
 
 pub use backoff::Backoff;
-#[expect(deprecated, reason = "the paths are released")]
-pub use compat::{Coverage, Expected, Fill, coverage};
 pub use decide::{decide, decide_with};
 pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
 pub use fight::Fight;
@@ -97,7 +94,7 @@ pub use policy::{
 };
 pub use probe::ReplicasBefore;
 pub use quantity::Quantity;
-pub use reading::{Evidence, Failure, FailureClass, PartialCause, Question, Reading};
+pub use reading::{Evidence, Failure, FailureClass, PartialCause, Reading};
 pub use replicas::{Direction, Replicas, Seconds};
 pub use rollout::Rollout;
 pub use startup::Startup;

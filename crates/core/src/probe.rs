@@ -21,7 +21,7 @@ const LONGEST_FILL: SignedDuration = SignedDuration::from_hours(1);
 ///
 /// The offsets reach back for hours, so that an outage longer than the lookback still counts as data loss. The probe
 /// finds a scrape target only if its series existed for about as long as the outage has lasted.
-pub(crate) const SERIES_OFFSETS: [SignedDuration; 10] = [
+const SERIES_OFFSETS: [SignedDuration; 10] = [
     SignedDuration::from_mins(1),
     SignedDuration::from_mins(2),
     SignedDuration::from_mins(5),

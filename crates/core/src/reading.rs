@@ -119,19 +119,16 @@ pub struct Failure {
     pub class: FailureClass,
     /// The HTTP status, if the source responded.
     pub status: Option<u16>,
-    /// Whether the user's query or its probe failed.
-    pub question: Question,
     /// Additional detail for the user. It is written by the operator, and never contains a response body.
     pub detail: Option<Arc<str>>,
 }
 
 impl Failure {
-    /// Creates a failure of the user's query, without an HTTP status.
+    /// Creates a failure without an HTTP status.
     pub const fn of(class: FailureClass) -> Self {
         Self {
             class,
             status: None,
-            question: Question::Value,
             detail: None,
         }
     }
@@ -153,24 +150,6 @@ impl Failure {
             ..self
         }
     }
-
-    /// Marks this as a failure of the probe. The user's query itself succeeded.
-    #[must_use]
-    pub fn of_the_probe(self) -> Self {
-        Self {
-            question: Question::Probe,
-            ..self
-        }
-    }
-}
-
-/// The kind of request that was sent to a source.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Question {
-    /// The user's query.
-    Value,
-    /// The probe, which checks that the query's series are recent and complete (R1, R2).
-    Probe,
 }
 
 /// The class of a failure. Messages for users show the class and the HTTP status, but never a response body, because a

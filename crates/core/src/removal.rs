@@ -32,7 +32,6 @@ pub struct RemovalInput {
 
 /// The rule by which a controller chooses the pods to remove.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RemovalOrder {
     /// One `ReplicaSet` controls all pods. It removes them by [`Stage`], and then by deletion cost.
     DeletionCost,
@@ -67,7 +66,6 @@ pub struct Candidate {
 /// The stages of a pod, in the order in which a `ReplicaSet` removes them (`ActivePodsWithRanks` in
 /// `pkg/controller/controller_utils.go`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Stage {
     /// The pod has no node.
     Unscheduled,
@@ -84,7 +82,6 @@ pub enum Stage {
 
 /// How busy a pod is, from the best to the worst pod to remove.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Activity {
     /// The pod has no work.
     Idle,
@@ -97,7 +94,6 @@ pub enum Activity {
 
 /// The effect of `spec.busyPods` on one scale-down.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Removal {
     /// The replica count that all other limits allow.
     pub wanted: Replicas,
@@ -121,7 +117,6 @@ pub struct Removal {
 
 /// The reason why `spec.busyPods` delays a scale-down, or a part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Delay {
     /// The next pod to be removed is busy.
     Busy,

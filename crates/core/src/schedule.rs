@@ -32,7 +32,6 @@ pub struct Schedule {
 
 /// The times at which a schedule applies.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Periods {
     /// A single period.
     Once {
@@ -73,7 +72,6 @@ pub const LAST_DAY: i8 = 32;
 
 /// One period of a schedule's minimum or maximum.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ScheduledBound {
     /// The name of the schedule. It is empty for an [implied](Self::is_implied) bound.
     pub schedule: String,
@@ -105,7 +103,6 @@ pub enum BoundKind {
 
 /// The state of all schedules at one time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Scheduled {
     /// The bounds that apply now, in the order of the spec.
     pub active: Vec<ScheduledBound>,

@@ -6,7 +6,6 @@ use crate::Replicas;
 
 /// The replicas that have started, and the time that the others may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Startup {
     /// The replicas that are Ready, or have been.
     pub started: Replicas,

@@ -89,8 +89,7 @@ pub struct Cluster {
     pub idle: Option<Idle>,
     /// The first safety violation.
     pub wrong: Option<Wrong>,
-    /// Whether a leave took its irreversible step although the latest decision needed the member (M5). The released
-    /// enum [`Wrong`] cannot gain this violation.
+    /// Whether a leave took its irreversible step although the latest decision needed the member (M5).
     pub has_overruled_load: bool,
 }
 

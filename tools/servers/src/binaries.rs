@@ -210,7 +210,6 @@ impl Program {
 
 /// The reason why a program could not be obtained.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum BinaryError {
     /// No source provided the program.
     #[error(

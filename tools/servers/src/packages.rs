@@ -9,7 +9,6 @@ use crate::cache;
 
 /// The reason why a package, a release or a build did not get into the cache.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum PackageError {
     /// A file could not be written.
     #[error("failed to write to the cache: {0}")]

@@ -36,7 +36,6 @@ const SERVERS: [&str; 7] = [
 
 /// An error while generating or writing certificates.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum CertificateError {
     /// The certificate or key could not be generated.
     #[error("failed to generate a certificate")]

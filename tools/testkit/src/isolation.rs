@@ -71,7 +71,6 @@ done
 
 /// The reason why a command cannot be isolated.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum IsolationError {
     /// The user is not root, which namespaces, mounts and devices require.
     #[error("failed to set up a node: root (sudo) is required for namespaces, mounts and cgroups")]

@@ -51,7 +51,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// An error of the test kubelet.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum KubeletError {
     /// The kubelet's directory could not be created.
     #[error("failed to create the kubelet's directory")]

@@ -58,7 +58,6 @@ const READY: Duration = Duration::from_mins(5);
 
 /// The reason why the nodes could not be set up.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum NodeError {
     /// The process does not run in isolation.
     #[error(transparent)]

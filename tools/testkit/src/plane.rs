@@ -36,7 +36,6 @@ const CLUSTER: &str = include_str!("plane/manifests/cluster.yaml");
 
 /// An error while starting or using the control plane.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum PlaneError {
     /// A program is missing.
     #[error(transparent)]

@@ -44,7 +44,6 @@ exit "$status"
 
 /// An error of a child process.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ProcessError {
     /// The guard or its log could not be created.
     #[error("failed to start {name}")]

@@ -31,7 +31,6 @@ const AHEAD: Duration = Duration::from_mins(20);
 
 /// The reason why Prometheus could not be started.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum PrometheusError {
     /// A program is missing.
     #[error(transparent)]

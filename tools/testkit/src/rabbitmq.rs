@@ -36,7 +36,6 @@ const EPMD: &str = include_str!("../tools/rabbitmq/pod_epmd.erl");
 
 /// The reason why RabbitMQ could not be obtained.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum RabbitmqError {
     /// There is no cache directory.
     #[error(transparent)]

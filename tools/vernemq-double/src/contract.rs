@@ -128,7 +128,6 @@ enum Step {
 
 /// The reason why a row failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Broken {
     /// The nodes could not be started.
     #[error(transparent)]

@@ -9,7 +9,6 @@ use super::{Status, put_condition};
 /// The type of a condition that reports on one optional feature. Its healthy status is True. If it is False, the
 /// autoscaler goes on scaling, and the reason says what becomes of the feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FeatureCondition {
     /// The time zone and all schedules are valid.
     SchedulesValid,
@@ -27,7 +26,6 @@ pub enum FeatureCondition {
 
 /// A reason of a [`FeatureCondition`], with its documentation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FeatureReason {
     /// The value of the condition's `reason` field.
     pub reason: &'static str,

@@ -507,11 +507,6 @@ reasons! {
     WRONG_RESULT_TYPE = "WrongResultType", CANNOT_DECIDE,
         "For a histogram, use histogram_count, histogram_sum or histogram_quantile. For a range, use a function such \
          as rate. With perPod, aggregate by namespace and pod.";
-    /// The query succeeded, but its probe failed. The operator reports that as ScaleDownBlockedByMetric instead, and
-    /// still scales up.
-    PROBE_FAILED = "ProbeFailed", CANNOT_DECIDE,
-        "The message says what failed. If the probe timed out, make the selectors cheaper (a recording rule \
-         with lookBackSeconds), or raise both --query-timeout and intervalSeconds.";
     /// The query returns no series, or a metrics API returns no sample.
     METRIC_MISSING = "MetricMissing", CANNOT_DECIDE,
         "Check the labels in the query, and whether Prometheus scrapes the workload. For a quantile, add le to its \

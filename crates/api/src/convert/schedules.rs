@@ -26,7 +26,6 @@ const DAYS: [&str; 7] = [
 
 /// The parts of a spec that depend on the time of day.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Calendar {
     /// The valid schedules.
     pub schedules: Schedules,

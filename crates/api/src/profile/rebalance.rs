@@ -8,7 +8,6 @@ use crate::limits::{MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX
 
 /// The requests that count, list and disconnect a member's clients.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RebalanceRequests {
     /// The query for a member's number of client connections. It returns a list of whole numbers, such as one for each
     /// listener, and the operator adds them up.
@@ -27,7 +26,6 @@ pub struct RebalanceRequests {
 
 /// A query to a member that returns a list.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ListQuery {
     /// The request to the member.
     pub http: HttpRequest,
@@ -39,7 +37,6 @@ pub struct ListQuery {
 /// The step of a leave that disconnects the member's clients a few at a time.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct MoveClients {
     /// Name of the drain step that follows. An earlier step must make the member refuse new clients, and no earlier
     /// step may commit.
@@ -62,7 +59,6 @@ pub struct MoveClients {
 /// The probes that fail while a member refuses new clients.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FailingProbes {
     /// The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -10,7 +10,6 @@ use crate::conditions::clip;
 
 /// The parts of `status.summary`, in their order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Summary {
     /// The warnings about the spec.
     pub warnings: Vec<String>,
@@ -114,7 +113,6 @@ pub fn without_members(summary: &str) -> &str {
 ///
 /// The summary can put a heading before a condition's clause, as in "holding at 3: no data". If "no data" is already
 /// printed, only the heading is new.
-#[doc(hidden)]
 pub fn without_repeats<'a>(text: &'a str, printed: &mut Vec<&'a str>) -> Option<String> {
     let mut new = Vec::new();
     for clause in text.split_terminator("; ") {

@@ -157,7 +157,6 @@ pub struct Metric {
 
 /// Whether the data checks run for a query.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub enum DataChecks {
     /// The operator probes the query's series before it scales.
     #[default]

@@ -18,7 +18,6 @@ pub(crate) const FORMS: &str = "a queue has one of two forms: waiting and runnin
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)")
     .message(FORMS))]
-#[non_exhaustive]
 pub struct Queue {
     /// A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have
     /// fetched but not finished.

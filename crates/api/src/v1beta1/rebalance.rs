@@ -10,7 +10,6 @@ use crate::status::time;
 /// Settings for moving connected clients to emptier members.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Rebalance {
     /// The largest number of clients that the operator disconnects in a second: 1 to 32. Default 10.
     #[serde(default = "ten")]
@@ -25,7 +24,6 @@ fn ten() -> i32 {
 /// The times of past rebalances, from which the operator tells whether another one is due.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RebalanceStatus {
     /// When the last rebalance began, if it has ended and no leave was aborted since. Another one is due if this field
     /// is missing, or if a member has started since.

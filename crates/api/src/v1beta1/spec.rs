@@ -32,11 +32,9 @@ use crate::{Behavior, Cooldown, Fallback, Membership, Mode, Parsed, ScaleTargetR
     status = "Status",
     derive = "PartialEq",
     schema = "disabled",
-    doc = "A `MetricAutoscaler` with every field that this release supports, for use with kube's `Api`.",
-    attr = "non_exhaustive"
+    doc = "A `MetricAutoscaler` with every field that this release supports, for use with kube's `Api`."
 )]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Spec {
     /// The workload to scale.
     pub scale_target_ref: ScaleTargetRef,
@@ -150,7 +148,6 @@ pub struct Spec {
 
 /// Whether the `Ready` condition requires a usable metric.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ReadyPolicy {
     /// `Ready` is False while no metric is usable.
     RequireMetrics,
@@ -160,7 +157,6 @@ pub enum ReadyPolicy {
 
 /// Whether the operator leaves a target alone whose owner has set its replica count.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum OwnerCheck {
     /// The operator does not scale such a target.
     Enabled,

@@ -11,7 +11,6 @@ use crate::{MetricAutoscalerStatus, Mode};
 /// The status of an [`Autoscaler`](super::Autoscaler), with every field that this release supports.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Status {
     /// The fields of release 0.2.0. In JSON, they are at the top level of the status.
     #[serde(flatten)]
@@ -49,7 +48,6 @@ pub struct Status {
 /// The last reset of the replica count by another writer.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ReplicasReset {
     /// When the operator found the reset.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -11,7 +11,7 @@ use crate::history::Gap;
 use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
-    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity, Question,
+    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity,
     Reading, Replicas, WhenMissing,
 };
 
@@ -370,12 +370,6 @@ impl Pipeline<'_> {
             self.end_fallback();
             return None;
         }
-        if let Some(since) = self.probe_failing_since() {
-            // The query works and only its probe fails, so the fallback does not apply.
-            self.end_fallback();
-            self.trail.asked = Asked::Unread { since, floor: None };
-            return None;
-        }
         let since = *self.history.unread_since.get_or_insert(self.now);
         // Metrics may have been readable while the operator was down, so the fallback timer restarts (R16).
         let known_since = self.history.uncertain_since.map_or(since, |resumed| since.max(resumed));
@@ -383,15 +377,6 @@ impl Pipeline<'_> {
         self.trail.asked = Asked::Unread { since, floor };
         let in_force = floor.filter(|floor| floor.is_in_force(self.now))?;
         Some(in_force.replicas.max(self.current))
-    }
-
-    /// Returns the time since which no metric has been usable. Returns `None` unless some metric's query works and only
-    /// its probe fails.
-    fn probe_failing_since(&self) -> Option<Timestamp> {
-        let probe = |step: &MetricStep| matches!(&step.reading, Reading::Failed(failure) if failure.question == Question::Probe);
-        let steps = &self.trail.metrics;
-        let since = steps.iter().filter_map(MetricStep::blocks_since).max();
-        if steps.iter().any(probe) { since } else { None }
     }
 
     /// Returns the fallback for an outage that began at `since`.

@@ -124,14 +124,6 @@ pub fn cause(cause: &Cause) -> String {
              {aligned} with samples of the same time; the replica count changes only as far as both recommend",
             short(selector)
         ),
-        Cause::UnreadyPods { selector, count, until } => hold(
-            &format!(
-                "{} became unready, and the query omits their series of {}",
-                pods(*count),
-                short(selector)
-            ),
-            &format!("when they are Ready again, at the latest at {}", time(*until)),
-        ),
         Cause::UnreadyReplicas { count } => hold(
             &format!(
                 "up to {} were not Ready, so the query may lack their load",

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::{span, time};
-use crate::{Failure, PartialCause, Question, Reading};
+use crate::{Failure, PartialCause, Reading};
 
 /// Describes a reading, without comparing it with the metric's target value.
 pub fn reading(reading: &Reading) -> String {
@@ -18,16 +18,8 @@ pub fn reading(reading: &Reading) -> String {
         Reading::TooMany { series, pod: None } => format!("{series} series instead of one"),
         Reading::TooMany { series, pod: Some(pod) } => format!("{series} series for pod {pod} instead of one"),
         Reading::Partial { value, cause } => format!("{value}, but {}", partial(cause)),
-        Reading::Failed(failure) => self::failure(failure),
+        Reading::Failed(failure) => format!("cannot be read: {}", why_failed(failure)),
     }
-}
-
-fn failure(failure: &Failure) -> String {
-    let what = match failure.question {
-        Question::Value => "cannot be read",
-        Question::Probe => "read, but the check of its age and coverage failed",
-    };
-    format!("{what}: {}", why_failed(failure))
 }
 
 /// Returns why a request failed, with its HTTP status.

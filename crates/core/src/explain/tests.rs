@@ -299,12 +299,3 @@ fn fight_message_says_which_change_waits() {
 fn durations_below_ten_seconds_have_one_decimal(#[case] milliseconds: i64, #[case] expected: &str) {
     assert_eq!(span(SignedDuration::from_millis(milliseconds)), expected);
 }
-
-#[test]
-fn restoration_message_names_the_minimum_and_the_time() {
-    let (from, to) = (Replicas::new(1), Replicas::new(2));
-    assert_snapshot!(restoration(Restoration {
-        change: Rescale { from, to },
-        at: at(0)
-    }));
-}

@@ -25,7 +25,6 @@ const UNREPORTED_SHORTAGE: SignedDuration = SignedDuration::from_mins(4);
 
 /// The Ready replicas of a target at one evaluation.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct ReadyReplicas<'a> {
     /// The target's `status.readyReplicas`, if it has that field.
     pub ready: Option<Replicas>,
@@ -141,14 +140,6 @@ impl Readiness {
     /// Returns how many of the unready replicas may have been Ready before.
     pub(crate) const fn failed(&self) -> Replicas {
         self.failed
-    }
-
-    /// Returns how many replicas became unready within the last `within` and still are, and when the last one did.
-    #[deprecated(since = "0.9.0", note = "use `ReadinessLoss::cause_within`")]
-    pub fn turned_unready(&self, within: SignedDuration, now: Timestamp) -> Option<(Replicas, Timestamp)> {
-        let (missing, since) = self.missing.last()?;
-        let recent = missing.get().saturating_sub(self.lost(within, now).get());
-        (recent > 0).then_some((Replicas::new(recent), *since))
     }
 
     /// Restarts the timers of the unready replicas after an interruption, because they may have been Ready meanwhile

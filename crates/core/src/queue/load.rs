@@ -15,7 +15,6 @@ const BATCH_SECONDS: f64 = 60.0;
 
 /// One query of `spec.queue`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum QueuePart {
     /// The number of jobs that wait.
     Waiting,
@@ -58,7 +57,6 @@ impl QueuePart {
 
 /// The validated settings of `spec.queue`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueuePolicy {
     /// The time in which a backlog should be cleared.
     pub drain: Seconds,
@@ -72,7 +70,6 @@ pub struct QueuePolicy {
 
 /// The jobs of a queue, and the slots that they need. A number is `None` if its query is unset or unusable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueueLoad {
     /// The settings.
     pub policy: QueuePolicy,

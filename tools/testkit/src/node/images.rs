@@ -22,7 +22,6 @@ const PYTHON: &str = "/usr/bin/python3";
 
 /// The reason why an image could not be built.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ImageError {
     /// A file for the image is missing.
     #[error("failed to put {} into an image", path.display())]

@@ -20,7 +20,6 @@ const GRACE: Duration = Duration::from_secs(10);
 
 /// An error while starting nodes or forming their cluster.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum NodesError {
     /// A directory could not be created.
     #[error("failed to create a directory for nodes")]

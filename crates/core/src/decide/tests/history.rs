@@ -101,24 +101,6 @@ fn r14_brief_metric_failure_keeps_the_previous_recommendation_in_the_window_long
 }
 
 #[test]
-fn r14_end_of_a_fallback_restarts_the_cooldown_even_if_the_probe_fails() {
-    let mut policy = policy();
-    policy.cooldown.down = Seconds::new(60);
-    policy.fallback = Some(Fallback {
-        after: Seconds::new(30),
-        min_replicas: Replicas::new(5),
-    });
-    let mut run = Run::new(policy, 5);
-    let failed = || Reading::Failed(Failure::of(FailureClass::Unreachable));
-    run.step(0, failed());
-    run.step(100, failed());
-    run.step(15, Reading::Failed(Failure::of(FailureClass::Timeout).of_the_probe()));
-    assert_eq!(run.step(15, fresh("100")).desired.get(), 5);
-    assert_eq!(run.step(44, fresh("100")).desired.get(), 5);
-    assert_eq!(run.step(1, fresh("100")).desired.get(), 1);
-}
-
-#[test]
 fn r14_scale_up_from_a_briefly_partial_reading_is_recorded_in_the_scale_down_window() {
     let mut run = Run::new(windowed(), 3);
     run.step(0, fresh("300"));

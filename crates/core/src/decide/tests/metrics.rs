@@ -382,27 +382,3 @@ fn r11_first_metric_is_chosen_if_two_proposals_are_equal() {
     let decision = decide(&policy, &seen, &settled(4), at(0));
     assert_eq!(decision.winner().unwrap().metric, "load");
 }
-
-#[test]
-fn r11_failed_probe_does_not_start_the_fallback() {
-    let mut policy = policy();
-    policy.fallback = Some(Fallback {
-        after: Seconds::new(60),
-        min_replicas: Replicas::new(6),
-    });
-    let mut run = Run::new(policy, 4);
-    let failed = |question| {
-        Reading::Failed(Failure {
-            question,
-            ..Failure::of(FailureClass::Execution)
-        })
-    };
-    for _ in 0..20 {
-        let decision = run.step(15, failed(Question::Probe));
-        assert_eq!(decision.desired.get(), 4);
-    }
-    // From here on the query itself fails.
-    run.step(15, failed(Question::Value));
-    assert_eq!(run.step(59, failed(Question::Value)).desired.get(), 4);
-    assert_eq!(run.step(1, failed(Question::Value)).desired.get(), 6);
-}

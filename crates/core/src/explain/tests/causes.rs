@@ -58,11 +58,6 @@ fn each_data_check_has_its_own_message() {
             result,
             aligned: corrected,
         },
-        Cause::UnreadyPods {
-            selector: selector(),
-            count,
-            until: at(0),
-        },
         Cause::RangeNotFull {
             selector: selector(),
             range,

@@ -81,7 +81,7 @@ fn each_kind_of_query_or_probe_failure_has_a_message() {
         FailureClass::Internal,
     ];
     let failures = classes.map(Failure::of).into_iter();
-    let failures = failures.flat_map(|failure| [failure.clone(), failure.with_status(500).of_the_probe()]);
+    let failures = failures.flat_map(|failure| [failure.clone(), failure.with_status(500)]);
     assert_snapshot!(lines(failures.map(|failure| reading(&Reading::Failed(failure)))));
 }
 

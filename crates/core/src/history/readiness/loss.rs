@@ -15,7 +15,6 @@ const CAPACITY: usize = 8;
 
 /// The recent Ready counts of a target. Replicas that never were Ready are not a loss.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReadinessLoss {
     /// The highest number of replicas that were Ready at the same time.
     peak: Replicas,

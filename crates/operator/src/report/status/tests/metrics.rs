@@ -40,16 +40,3 @@ fn metric_reason_never_exceeds_the_schema_limit() {
     let reason = metric_of("sum(load)", failed).reason.unwrap();
     assert_eq!(reason.chars().count(), MAX_METRIC_REASON);
 }
-
-#[test]
-fn r1_failed_probe_makes_scaling_active_false_with_the_reason_probe_failed() {
-    let mut autoscaler = autoscaler(&json!({}));
-    let failure = Failure::of(FailureClass::Timeout).of_the_probe();
-    let acted = held(decided(&mut autoscaler, Reading::Failed(failure.clone()), at(1)));
-    let status = after(&autoscaler, &acted, at(1));
-    assert_eq!(reason_of(&status, "ScalingActive"), pair("False", "ProbeFailed"));
-    assert_eq!(
-        status.current_metrics[0].reason,
-        Some(explain::reading(&Reading::Failed(failure)))
-    );
-}
