@@ -14,7 +14,7 @@ spec:
   # With Fail, the API server would deny every update of every StatefulSet while the CRD is missing. So no expression
   # below may fail for a valid object.
   failurePolicy: Ignore
-  paramKind: {apiVersion: metricautoscaler.dev/v1alpha1, kind: MetricAutoscaler}
+  paramKind: {apiVersion: metricautoscaler.dev/v1beta1, kind: MetricAutoscaler}
   matchConstraints:
     resourceRules:
     - apiGroups: [apps]

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use self::feature::FeatureCondition;
-use crate::status::{MAX_CONDITION_MESSAGE, MetricAutoscalerStatus};
+use crate::status::{MAX_CONDITION_MESSAGE, Status};
 
 /// The type of a status condition. The variants are in the order in which the status lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -87,21 +87,21 @@ impl ConditionType {
     }
 
     /// Returns the status that the condition has on a healthy autoscaler.
-    pub const fn good(self) -> Status {
+    pub const fn good(self) -> ConditionStatus {
         match self {
             Self::Ready
             | Self::ScalingActive
             | Self::AbleToScale
             | Self::MembershipHealthy
-            | Self::MembershipStable => Status::True,
-            Self::ScalingLimited => Status::False,
+            | Self::MembershipStable => ConditionStatus::True,
+            Self::ScalingLimited => ConditionStatus::False,
         }
     }
 }
 
 /// The status of a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Status {
+pub enum ConditionStatus {
     /// The condition holds.
     True,
     /// The condition does not hold.
@@ -110,7 +110,7 @@ pub enum Status {
     Unknown,
 }
 
-impl Status {
+impl ConditionStatus {
     /// Returns the value of the condition's `status` field.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -127,7 +127,7 @@ pub struct Verdict {
     /// The type of the condition.
     pub condition: ConditionType,
     /// The status of the condition.
-    pub status: Status,
+    pub status: ConditionStatus,
     /// One of the constants in [`reason`].
     pub reason: &'static str,
     /// The human-readable explanation.
@@ -164,7 +164,7 @@ pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Tim
 fn put_condition(
     conditions: &mut Vec<Condition>,
     type_: &str,
-    (status, reason, message): (Status, &str, String),
+    (status, reason, message): (ConditionStatus, &str, String),
     observed_generation: Option<i64>,
     now: Timestamp,
 ) {
@@ -261,7 +261,7 @@ pub fn needs_attention(reason: &str) -> bool {
     .contains(&reason)
 }
 
-impl MetricAutoscalerStatus {
+impl Status {
     /// Returns the generation of the spec that the operator has last evaluated. `Ready` has it while
     /// `observedGeneration` is still delayed (R21).
     pub fn evaluated_generation(&self) -> Option<i64> {

@@ -22,13 +22,13 @@ use crate::limits::{
     MAX_CLIENTS_PER_SECOND, MAX_DAY_SECONDS, MAX_INTERVAL_SECONDS, MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_QUERY,
     MAX_WINDOW_SECONDS,
 };
-use crate::{IntOrQuantity, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, SpecError, v1beta1};
+use crate::{IntOrQuantity, PolicyType, ScalingPolicy, ScalingRules, SelectPolicy, Spec, SpecError};
 
 /// The default of `cooldown.scaleToZeroSeconds`, unless the scale-down window is longer. An HPA keeps its last replica
 /// for the same time.
 const DEFAULT_SCALE_TO_ZERO_SECONDS: i32 = 300;
 
-impl v1beta1::Spec {
+impl Spec {
     /// Validates the spec and converts it to the policy of the core. `look_back` returns the range of the query of the
     /// named metric or part of the queue, because this crate does not parse PromQL.
     pub fn policy(&self, look_back: impl Fn(&str) -> Seconds) -> Result<Policy, SpecError> {
@@ -69,7 +69,7 @@ impl v1beta1::Spec {
 
 /// Validates `spec.membership`. Membership needs a `minReplicas` of at least 1. The target must be a `StatefulSet`,
 /// because no other workload has ordered pods.
-fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+fn membership(spec: &Spec) -> Result<(), SpecError> {
     let target = &spec.scale_target_ref;
     if spec.membership.is_none() {
         return Ok(());
@@ -80,7 +80,7 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
             "must be at least 1 with membership: the last member cannot leave",
         ));
     }
-    if spec.owner_check == Some(v1beta1::OwnerCheck::Disabled) {
+    if spec.owner_check == Some(crate::OwnerCheck::Disabled) {
         return Err(SpecError::new("spec.ownerCheck", "cannot be Disabled with membership"));
     }
     if target.group_version().0 != "apps" || target.kind != "StatefulSet" {
@@ -92,7 +92,7 @@ fn membership(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     Ok(())
 }
 
-fn rebalance(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+fn rebalance(spec: &Spec) -> Result<(), SpecError> {
     let Some(rebalance) = &spec.rebalance else {
         return Ok(());
     };
@@ -105,7 +105,7 @@ fn rebalance(spec: &v1beta1::Spec) -> Result<(), SpecError> {
 }
 
 /// Validates `spec.busyPods` and `spec.maxReplicasFrom`.
-fn limiting_queries(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+fn limiting_queries(spec: &Spec) -> Result<(), SpecError> {
     for (field, query) in spec.limiting_queries() {
         let path = format!("spec.{field}.query");
         check_count(&path, query.chars().count(), MAX_QUERY, "characters")?;
@@ -125,7 +125,7 @@ fn limiting_queries(spec: &v1beta1::Spec) -> Result<(), SpecError> {
     }
 }
 
-fn bounds(spec: &v1beta1::Spec) -> Result<Bounds, SpecError> {
+fn bounds(spec: &Spec) -> Result<Bounds, SpecError> {
     let max = replicas("spec.maxReplicas", spec.max_replicas)?;
     if spec.min_replicas == 0 {
         let given = spec
@@ -205,7 +205,7 @@ fn rate_policies(path: &str, policies: &[ScalingPolicy]) -> Result<Vec<RatePolic
     policies.iter().enumerate().map(convert).collect()
 }
 
-fn cooldown(spec: &v1beta1::Spec) -> Result<Cooldown, SpecError> {
+fn cooldown(spec: &Spec) -> Result<Cooldown, SpecError> {
     let given = spec.cooldown.clone().unwrap_or_default();
     let length = |field, given: Option<i32>| {
         seconds(
@@ -221,7 +221,7 @@ fn cooldown(spec: &v1beta1::Spec) -> Result<Cooldown, SpecError> {
     })
 }
 
-fn fallback(spec: &v1beta1::Spec) -> Result<Option<Fallback>, SpecError> {
+fn fallback(spec: &Spec) -> Result<Option<Fallback>, SpecError> {
     let Some(given) = &spec.fallback else { return Ok(None) };
     let path = "spec.fallback.minReplicas";
     let min_replicas = replicas(path, given.min_replicas)?;

@@ -6,44 +6,64 @@
 //! - The status is parsed field by field, even if the spec is invalid. An invalid field is dropped and reported. The
 //!   other fields are kept. This matters most for a membership operation in progress (M9).
 
+use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use crate::{MetricAutoscalerSpec, MetricAutoscalerStatus, OperationStatus, ScaleTargetRef, SpecError};
+use crate::spec::SOURCES;
+use crate::{OperationStatus, ScaleTargetRef, Spec, SpecError, Status};
+
+/// The annotation in which an HPA exported as `autoscaling/v1` keeps all metrics other than CPU.
+const METRICS_OF_V1: &str = "autoscaling.alpha.kubernetes.io/metrics";
 
 /// The parts of an autoscaler object that could be parsed.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Parsed<Spec = MetricAutoscalerSpec> {
+pub struct Parsed {
     /// The spec, or the error that names its invalid field.
     pub spec: Result<Spec, SpecError>,
     /// The `scaleTargetRef`, which is available even if the rest of the spec is invalid.
     pub reference: Option<ScaleTargetRef>,
     /// The status, without its invalid fields.
-    pub status: Option<MetricAutoscalerStatus>,
+    pub status: Option<Status>,
     /// The error for the first invalid status field. That field's data is lost, so the operator cannot trust the stored
     /// history (R16).
     pub status_error: Option<SpecError>,
 }
 
-/// Parses an object of any version. `sources` lists the metric source fields that the version knows.
-pub(crate) fn parse_as<Spec: DeserializeOwned>(object: &DynamicObject, sources: &[&str]) -> Parsed<Spec> {
-    let spec = object.data.get("spec");
-    let reference = spec.and_then(|spec| spec.get("scaleTargetRef"));
-    let (status, status_error) = match object.data.get("status") {
-        None | Some(Value::Null) => (None, None),
-        Some(status) if *status == unseen_status() => (None, None),
-        Some(status) => read_status(status),
-    };
-    Parsed {
-        spec: match spec {
-            Some(spec) => at("spec", reduce_unknown_metrics(spec.clone(), sources)),
-            None => Err(SpecError::new("spec", "is missing")),
-        },
-        reference: reference.and_then(|reference| serde_json::from_value(reference.clone()).ok()),
-        status,
-        status_error,
+impl Spec {
+    /// Parses the spec and the status of a `MetricAutoscaler`.
+    pub fn parse(object: &DynamicObject) -> Parsed {
+        let (status, status_error) = match &object.data["status"] {
+            Value::Null => (None, None),
+            status if *status == unseen_status() => (None, None),
+            status => read_status(status),
+        };
+        Parsed {
+            spec: read_spec(object),
+            reference: serde_json::from_value(object.data["spec"]["scaleTargetRef"].clone()).ok(),
+            status,
+            status_error,
+        }
     }
+}
+
+fn read_spec(object: &DynamicObject) -> Result<Spec, SpecError> {
+    let written = object
+        .data
+        .get("spec")
+        .ok_or_else(|| SpecError::new("spec", "is missing"))?;
+    let spec: Spec = at("spec", reduce_unknown_metrics(written.clone()))?;
+    // Reject an HPA that was exported as `autoscaling/v1` with its metrics in an annotation. Otherwise the default CPU
+    // metric would silently replace them. The CRD cannot check this, because CEL rules cannot read annotations.
+    if object.annotations().contains_key(METRICS_OF_V1) && spec.metrics.is_empty() && spec.queue.is_none() {
+        let why = format!(
+            "is empty, and the metrics in the annotation {METRICS_OF_V1} are not supported: export the HPA again with \
+             kubectl get hpa.v2.autoscaling"
+        );
+        return Err(SpecError::new("spec.metrics", why));
+    }
+    Ok(spec)
 }
 
 /// Returns the CRD's default status, which no operator has written. Flux would call an object without a status healthy.
@@ -52,12 +72,12 @@ pub(crate) fn unseen_status() -> Value {
 }
 
 /// Returns the status without its invalid fields, and the error for the first of them.
-fn read_status(status: &Value) -> (Option<MetricAutoscalerStatus>, Option<SpecError>) {
+fn read_status(status: &Value) -> (Option<Status>, Option<SpecError>) {
     let mut first_error = None;
     let mut readable = Map::new();
     for (field, value) in status.as_object().into_iter().flatten() {
         let alone = Value::Object(Map::from_iter([(field.clone(), value.clone())]));
-        match at::<MetricAutoscalerStatus>("status", alone) {
+        match at::<Status>("status", alone) {
             Ok(_) => {
                 readable.insert(field.clone(), value.clone());
             }
@@ -96,14 +116,14 @@ fn readable_operation_fields(operation: &Value) -> OperationStatus {
 
 /// Removes everything except the name from each metric of an unknown kind, because this version cannot validate the
 /// other fields.
-fn reduce_unknown_metrics(mut spec: Value, sources: &[&str]) -> Value {
+fn reduce_unknown_metrics(mut spec: Value) -> Value {
     for metric in spec
         .get_mut("metrics")
         .and_then(Value::as_array_mut)
         .into_iter()
         .flatten()
     {
-        let mut found = sources.iter().filter_map(|source| metric.get(source));
+        let mut found = SOURCES.iter().filter_map(|source| metric.get(source));
         let known = found.any(|source| !source.is_null());
         if let (false, Some(name)) = (known, metric.get("name")) {
             *metric = json!({ "name": name, "target": {} });

@@ -57,7 +57,7 @@ use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_S
     )
 )]
 #[serde(rename_all = "camelCase")]
-pub struct MembershipProfileSpec {
+pub struct ProfileSpec {
     /// The name of a member, and how the operator reaches it.
     pub member: MemberAccess,
 
@@ -120,33 +120,16 @@ pub struct MembershipProfileSpec {
     /// The timeouts and delays of membership operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<ProfileTimes>,
-}
 
-/// The spec of a `MembershipProfile`, with every field that this release supports. A get and replace with
-/// [`MembershipProfile`] deletes the fields that only this type has.
-#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-pub struct ProfileSpec {
-    /// The fields for leaves and joins. In JSON, they are at the top level of the spec.
-    #[serde(flatten)]
-    pub base: MembershipProfileSpec,
     /// The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<RebalanceRequests>,
+
     /// Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests
     /// of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if
     /// clients remain. Default: no such step.
-    #[serde(rename = "moveClients", default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub move_clients: Option<MoveClients>,
-}
-
-impl From<MembershipProfileSpec> for ProfileSpec {
-    fn from(base: MembershipProfileSpec) -> Self {
-        Self {
-            base,
-            rebalance: None,
-            move_clients: None,
-        }
-    }
 }
 
 /// The name of a member, and how the operator reaches it.

@@ -10,31 +10,39 @@
 //! - Line breaks within a description's paragraphs are removed.
 //! - Annotations keep Flux and Argo CD from pruning a CRD, which would delete all of its objects.
 
+mod hpa;
+mod obsolete;
+
 use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
-use crate::profile::ProfileSpec;
-pub use crate::v1beta1::obsolete::ONLY_OF_AN_HPA;
-use crate::{MembershipProfile, MetricAutoscaler, v1beta1};
+pub use self::obsolete::ONLY_OF_AN_HPA;
+use crate::parse::unseen_status;
+use crate::{Autoscaler, MembershipProfile};
 
-/// Returns the [`MetricAutoscaler`] CRD exactly as it is in `crds/`, with the versions `v1alpha1` and `v1beta1`.
-///
-/// `v1alpha1` is the storage version so that a rollback can apply the older CRD. The API server rejects a CRD that
-/// lacks a version in which objects may be stored.
+/// Returns the `MetricAutoscaler` CRD exactly as it is in `crds/`.
 pub fn custom_resource_definition() -> Value {
-    let mut definition = definition::<MetricAutoscaler>();
-    let mut stored = definition["spec"]["versions"][0].take();
-    let newer = v1beta1::crd::v1beta1_version(&mut stored);
-    definition["spec"]["versions"] = Value::Array(vec![stored, newer]);
-    finish(definition)
+    let mut definition = definition::<Autoscaler>();
+    let fields = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
+    fields["status"]["default"] = unseen_status();
+    hpa::allow_export(&mut fields["status"]["properties"]);
+    hpa::require_amounts(&mut fields["spec"]["properties"]["metrics"]["items"]);
+    obsolete::reject(&mut fields["spec"]);
+    let mut definition = finish(definition);
+
+    // The older name must stay served, because stored objects, `managedFields` and Helm releases have it.
+    let current = definition["spec"]["versions"][0].take();
+    let mut older = current.clone();
+    older["name"] = json!("v1alpha1");
+    older["storage"] = json!(false);
+    older["deprecated"] = json!(true);
+    definition["spec"]["versions"] = json!([older, current]);
+    definition
 }
 
 /// Returns the [`MembershipProfile`] CRD exactly as it is in `crds/`.
 pub fn profile_definition() -> Value {
-    let mut definition = definition::<MembershipProfile>();
-    let schema = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
-    v1beta1::crd::set_fields::<ProfileSpec>(&mut schema["properties"]["spec"]);
-    finish(definition)
+    finish(definition::<MembershipProfile>())
 }
 
 fn finish(mut definition: Value) -> Value {
@@ -43,15 +51,7 @@ fn finish(mut definition: Value) -> Value {
         "argocd.argoproj.io/sync-options": "Delete=false,Prune=false",
     });
     normalize(&mut definition);
-    for version in definition["spec"]["versions"].as_array_mut().into_iter().flatten() {
-        let spec = &mut version["schema"]["openAPIV3Schema"]["properties"]["spec"];
-        allow_null(spec);
-        // `v1alpha1` requires this field, but must store a null of `v1beta1`. Otherwise the API server would prune it,
-        // and each apply would raise the generation.
-        if let Some(metrics) = spec["properties"].get_mut("metrics") {
-            metrics["nullable"] = Value::Bool(true);
-        }
-    }
+    allow_null(&mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]);
     definition
 }
 

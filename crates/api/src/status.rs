@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::summary::{Summary, without_members, without_repeats};
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
+use crate::spec::Mode;
 
 /// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;
@@ -66,7 +67,7 @@ pub const MAX_CONDITION_MESSAGE: usize = 32_768;
 /// operator writes the status.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
-pub struct MetricAutoscalerStatus {
+pub struct Status {
     /// The minimums and maximums that schedules set now, one line each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 2 * MAX_SCHEDULES), inner(length(max = MAX_SCHEDULE_LINE)))]
@@ -88,8 +89,8 @@ pub struct MetricAutoscalerStatus {
 
     /// The last reading of each metric, in the order of the spec.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = MAX_METRICS))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    // The entries of an exported HPA have no name, so the list cannot be a map.
+    #[schemars(length(max = MAX_METRICS), extend("x-kubernetes-list-type" = "atomic"))]
     pub current_metrics: Vec<MetricStatus>,
 
     /// The replica count in the spec of the target when the operator last read it. Absent while the mode is Paused.
@@ -105,6 +106,12 @@ pub struct MetricAutoscalerStatus {
     /// if a change is rejected, or if mode is DryRun.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub desired_replicas: Option<i32>,
+
+    /// The mode in which the operator runs this autoscaler: spec.mode, unless the annotation
+    /// metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Mode")]
+    pub effective_mode: Option<Mode>,
 
     /// Past recommendations and changes, in a compact format. The operator restores them after a restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -163,11 +170,36 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<OperationStatus>,
 
+    /// The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that Lease has no holder or has expired,
+    /// the operator is not running, and this status is outdated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // A namespace has at most 63 characters, and the name of a Lease 253.
+    #[schemars(length(max = 317))]
+    pub operator_lease: Option<String>,
+
+    /// The digests of the queries that have had series, if a query can return a default value such as vector(0). That
+    /// value causes no scale-down until a metric has had series.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // Eight metrics and five queries of a queue, each with eight digits and a space.
+    #[schemars(length(max = 128))]
+    pub queries_with_series: Option<String>,
+
     /// The peak number of Ready replicas, and since when there have been fewer, in a compact format. The operator uses
     /// it to distinguish broken replicas from new ones, even after a restart. Set only if a metric uses target.value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_READINESS))]
     pub readiness: Option<String>,
+
+    /// The replicas that turned unready, and their recent recoveries, in a compact format. They can block a
+    /// scale-down, even after a restart of the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // Two replica counts, and eight more with their times.
+    #[schemars(length(max = 256))]
+    pub readiness_loss: Option<String>,
+
+    /// With spec.rebalance: the times of past rebalances.
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
+    pub rebalance: Option<RebalanceStatus>,
 
     /// The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -178,6 +210,10 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub replica_cap_until: Option<Time>,
+
+    /// The last time that another writer reset the replica count.
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
+    pub replicas_reset: Option<ReplicasReset>,
 
     /// The time since which spec.busyPods has delayed a scale-down. The longest wait counts from this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -205,6 +241,39 @@ pub struct MetricAutoscalerStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_TARGETS))]
     pub targets: Option<String>,
+}
+
+/// The times of past rebalances, from which the operator tells whether another one is due.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct RebalanceStatus {
+    /// When the last rebalance began, if it has ended and no leave was aborted since. Another one is due if this field
+    /// is missing, or if a member has started since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub last_time: Option<Time>,
+    /// When the last rebalance began that a member's restart had caused. Restarts cause at most one an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub last_time_after_restart: Option<Time>,
+}
+
+/// The last reset of the replica count by another writer.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct ReplicasReset {
+    /// When the operator found the reset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub last_time: Option<Time>,
+    /// The replica count that the other writer set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = i32::MAX))]
+    pub replicas: Option<i32>,
+    /// If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub repeated_until: Option<Time>,
 }
 
 /// The last reading of one metric.
@@ -373,7 +442,7 @@ pub struct MembershipStatus {
     pub unrepaired: Vec<i32>,
 }
 
-pub(crate) fn time(_: &mut SchemaGenerator) -> Schema {
+fn time(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "format": "date-time" })
 }
 

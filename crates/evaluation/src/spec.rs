@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::v1beta1::{OwnerCheck, Queue, ReadyPolicy, Spec};
+use autoscaler_api::{OwnerCheck, Queue, ReadyPolicy, Spec};
 use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, WhenMissing};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use autoscaler_api::KIND;
-use autoscaler_api::v1beta1::{self, Spec};
+use autoscaler_api::Spec;
 use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy};
 use autoscaler_evaluation::spec::CompiledSpec;
 use autoscaler_promql::{PlannedQuery, ProbeContext};
@@ -146,11 +146,11 @@ impl Autoscaler {
         let CompiledSpec { policy, metrics, .. } = CompiledSpec::new(&spec, Duration::ZERO)?;
         let written = spec.named_metrics();
         let (compiled, compiled_parts) = metrics.split_at(written.len());
-        let index = |own: &v1beta1::Metric| {
+        let index = |own: &autoscaler_api::Metric| {
             // A query without its own `dataChecks` has got that of the spec.
-            let is_same = |written: &v1beta1::Metric| {
+            let is_same = |written: &autoscaler_api::Metric| {
                 let data_checks = written.data_checks.or(own.data_checks);
-                *own == v1beta1::Metric {
+                *own == autoscaler_api::Metric {
                     data_checks,
                     ..written.clone()
                 }

@@ -4,7 +4,7 @@
 mod connect;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use autoscaler_api::{GROUP, KIND, v1beta1};
+use autoscaler_api::{GROUP, KIND, VERSION};
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt, discovery};
@@ -21,7 +21,7 @@ const NOT_INSTALLED: &str = "the cluster has no MetricAutoscaler CRD: is the ope
 pub(crate) type Kind = (&'static str, &'static str, &'static str);
 
 const KINDS: [Kind; 5] = [
-    (GROUP, v1beta1::VERSION, KIND),
+    (GROUP, VERSION, KIND),
     ("autoscaling", "v2", HPA),
     ("keda.sh", "v1alpha1", SCALED_OBJECT),
     ("apps", "v1", "Deployment"),

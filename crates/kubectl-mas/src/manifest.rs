@@ -6,7 +6,7 @@ use std::cell::OnceCell;
 use std::path::Path;
 use std::rc::Rc;
 
-use autoscaler_api::autoscaler::split_api_version;
+use autoscaler_api::split_api_version;
 use autoscaler_api::{GROUP, KIND};
 use autoscaler_promql::PodNames;
 use serde_json::Value;

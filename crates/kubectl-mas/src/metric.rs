@@ -1,6 +1,6 @@
 //! One metric of an autoscaler, with heuristics that classify it by its query and its series names.
 
-use autoscaler_api::v1beta1::{self, HpaSource};
+use autoscaler_api::HpaSource;
 use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
@@ -15,7 +15,7 @@ use serde_json::Value;
 pub(crate) struct Metric {
     /// The index in `spec.metrics`.
     pub(crate) index: usize,
-    pub(crate) spec: v1beta1::Metric,
+    pub(crate) spec: autoscaler_api::Metric,
     pub(crate) policy: MetricPolicy,
     /// The metric as the operator compiles it.
     pub(crate) compiled: CompiledMetric,
@@ -27,7 +27,7 @@ pub(crate) struct Metric {
 
 impl Metric {
     /// Creates a metric with the index 0, and without a forecast.
-    pub(crate) fn new(spec: v1beta1::Metric, compiled: &CompiledMetric, policy: MetricPolicy) -> Self {
+    pub(crate) fn new(spec: autoscaler_api::Metric, compiled: &CompiledMetric, policy: MetricPolicy) -> Self {
         Self {
             index: 0,
             spec,
@@ -172,7 +172,11 @@ impl Metric {
         if self.is_a_queue() || self.is_a_quantile() || names.iter().any(|name| is_duration(name)) {
             return true;
         }
-        let is_per_pod = self.spec.query().is_some_and(|query| query.per_pod.is_some());
+        let is_per_pod = self
+            .spec
+            .prometheus
+            .as_ref()
+            .is_some_and(|query| query.per_pod.is_some());
         match self.policy.target.map(Target::kind) {
             Some(TargetKind::Value) => !(self.is_mean() && names.len() == 1),
             _ => self.is_mean() && !is_per_pod,

@@ -4,7 +4,7 @@
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
 use autoscaler_api::status::{QUERY_LOOKS_WRONG, Summary, without_repeats};
-use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_api::{MetricStatus, Status};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -70,7 +70,7 @@ struct Problem {
 
 impl Report {
     pub(crate) fn new(object: &DynamicObject, now: Timestamp) -> Self {
-        let mut status = autoscaler_api::v1beta1::Spec::parse(object).status.unwrap_or_default();
+        let mut status = autoscaler_api::Spec::parse(object).status.unwrap_or_default();
         let mut problems = problems(&status, now);
         if status.evaluated_generation() != object.metadata.generation {
             let message = "no operator has evaluated the current spec".to_owned();
@@ -179,7 +179,7 @@ impl Report {
 }
 
 /// Describes an aborted leave of the last hour.
-fn recent_abort(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<String> {
+fn recent_abort(status: &Status, now: Timestamp) -> Option<String> {
     let membership = status.membership.as_ref()?;
     if now.duration_since(membership.aborted_at.as_ref()?.0) > SignedDuration::from_hours(1) {
         return None;
@@ -187,7 +187,7 @@ fn recent_abort(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<Strin
     membership.last_abort().map(str::to_owned)
 }
 
-fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
+fn problems(status: &Status, now: Timestamp) -> Vec<Problem> {
     let mut problems: Vec<Problem> = Vec::new();
     let mut add = |rank, reason: &str, message: &str| {
         if problems.iter().all(|known| known.message != message) {
@@ -245,7 +245,7 @@ fn problems(status: &MetricAutoscalerStatus, now: Timestamp) -> Vec<Problem> {
 
 /// Returns whether a limit that should resolve on its own has lasted too long. Waiting for the cooldown before a scale
 /// to zero never counts.
-fn has_lasted(condition: &Condition, status: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+fn has_lasted(condition: &Condition, status: &Status, now: Timestamp) -> bool {
     let counts_down = condition.reason == reason::LAST_REPLICA_STAYS && status.next_change_time.is_some();
     let is_old = now.duration_since(condition.last_transition_time.0) >= LASTING;
     SLOW_LIMITS.contains(&condition.reason.as_str()) && is_old && !counts_down

@@ -1,6 +1,6 @@
 //! Detects an autoscaler that scales to zero while its workers still run jobs, because it counts only waiting jobs.
 
-use autoscaler_api::v1beta1::{Metric, Spec};
+use autoscaler_api::{Metric, Spec};
 use autoscaler_promql::PlannedQuery;
 
 pub(crate) const HARM: &str = "the queries count only waiting jobs, so a scale to zero kills the jobs that are still \
@@ -15,7 +15,7 @@ pub(crate) fn kills_running_jobs(spec: &Spec) -> bool {
         return false;
     }
     let is_other = |metric: &Metric| metric.external.is_some() || metric.object.is_some();
-    let queries = spec.metrics.iter().filter_map(Metric::query);
+    let queries = spec.metrics.iter().filter_map(|metric| metric.prometheus.as_ref());
     // CPU, memory and per-pod metrics do not keep the last replica.
     let totals: Vec<_> = queries.filter(|query| query.per_pod.is_none()).collect();
     let counts: Vec<bool> = totals.iter().flat_map(|query| selectors(&query.query)).collect();

@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use autoscaler_api::SpecError;
 use autoscaler_api::limits::{MAX_ACT_SECONDS, MAX_QUERY, MAX_STEPS, MAX_TEMPLATE};
 use autoscaler_api::profile::{
     Act, Asked, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileSpec, ProfileStep,
     Question, StepUndo, SubjectQuestions, TlsRule,
 };
-use autoscaler_api::{MembershipProfileSpec, SpecError};
 use autoscaler_core::membership::GateTime;
 
 use crate::expression::{Expression, Options};
@@ -64,8 +64,7 @@ impl Compiler {
             .ok()
     }
 
-    fn profile(&mut self, whole: &ProfileSpec) -> Option<Parts> {
-        let spec = &whole.base;
+    fn profile(&mut self, spec: &ProfileSpec) -> Option<Parts> {
         let each_member = Position::fixed(Asked::EachMember).without_subject();
         let access = self.access(&spec.member);
         let server_name = self.optional(spec.member.tls.as_ref(), Self::tls);
@@ -84,8 +83,8 @@ impl Compiler {
             compiler.question("spec.progress", ask, Position::fixed(Asked::Leaving).or_prometheus())
         });
         let forget = self.optional(spec.forget.as_ref(), |compiler, act| compiler.act("spec.forget", act));
-        let rebalance = self.optional(whole.rebalance.as_ref(), rebalance::requests);
-        rebalance::validate_move(self, whole);
+        let rebalance = self.optional(spec.rebalance.as_ref(), rebalance::requests);
+        rebalance::validate_move(self, spec);
         let machine = machine::profile(self, spec);
         let (name, port) = access?;
         let (idle, leaving) = subject?;
@@ -105,7 +104,6 @@ impl Compiler {
             progress: progress?,
             forget: forget?,
             rebalance: rebalance?,
-            move_clients: whole.move_clients.clone(),
         })
     }
 
@@ -155,7 +153,7 @@ impl Compiler {
 
     /// Records an error if a commit step is not repeatable and the profile lacks `subject.leaving`. After an operator
     /// crash, only the member can report whether it received that step (M1).
-    fn require_leaving_check(&mut self, spec: &MembershipProfileSpec) {
+    fn require_leaving_check(&mut self, spec: &ProfileSpec) {
         let questions = spec.subject.as_ref().and_then(|of| of.leaving.as_deref());
         let has_leaving_check = questions.is_some_and(|leaving| !leaving.is_empty());
         let once = |step: &&ProfileStep| step.commits.unwrap_or(false) && !step.repeatable.unwrap_or(false);

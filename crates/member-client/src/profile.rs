@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::MembershipProfileSpec;
 use autoscaler_api::profile::{
-    Asked, CredentialRule, HttpMethod, MoveClients, ProfileSpec, RebalanceRequests, Recipient, StepUndo, TlsRule,
+    Asked, CredentialRule, HttpMethod, MoveClients, ProfileSpec, Recipient, StepUndo, TlsRule,
 };
 use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with_pod_start};
 use jiff::Timestamp;
@@ -20,7 +19,7 @@ pub struct Compiled(pub(crate) Arc<Parts>);
 /// The compiled fields of a profile.
 #[derive(Debug)]
 pub(crate) struct Parts {
-    pub(crate) spec: MembershipProfileSpec,
+    pub(crate) spec: ProfileSpec,
     pub(crate) machine: Profile,
     pub(crate) name: Template,
     pub(crate) port: u16,
@@ -36,7 +35,6 @@ pub(crate) struct Parts {
     pub(crate) progress: Option<CompiledQuestion>,
     pub(crate) forget: Option<ActPart>,
     pub(crate) rebalance: Option<RebalancePart>,
-    pub(crate) move_clients: Option<MoveClients>,
 }
 
 /// A compiled question: a data source, and the expression that evaluates its response.
@@ -102,7 +100,6 @@ pub(crate) struct ActPart {
 
 #[derive(Debug)]
 pub(crate) struct RebalancePart {
-    pub(crate) spec: RebalanceRequests,
     pub(crate) connections: ListPart,
     pub(crate) clients: ListPart,
     pub(crate) fallback_clients: Option<ListPart>,
@@ -152,25 +149,24 @@ impl Compiled {
 
     /// Returns the settings of the step `move`, if the profile has that step (M24).
     pub fn move_clients(&self) -> Option<&MoveClients> {
-        self.0.move_clients.as_ref()
+        self.0.spec.move_clients.as_ref()
     }
 
     /// Returns the fields that an operation needs, and therefore stores (M9).
     pub fn stored_spec(&self) -> ProfileSpec {
-        let mut spec = ProfileSpec::from(self.0.spec.clone());
-        if let (Some(step), Some(requests)) = (&self.0.move_clients, &self.0.rebalance) {
-            spec.move_clients = Some(step.clone());
-            spec.rebalance = Some(requests.spec.clone());
+        let mut spec = self.0.spec.clone();
+        if spec.move_clients.is_none() {
+            spec.rebalance = None;
         }
         spec
     }
 
-    /// Returns the profile's fields, except those that move clients.
-    pub fn spec(&self) -> &MembershipProfileSpec {
+    /// Returns the profile's fields.
+    pub fn spec(&self) -> &ProfileSpec {
         &self.0.spec
     }
 
-    /// Returns a hash of [`spec`](Self::spec), which changes with every edit of those fields.
+    /// Returns a hash of the profile's fields, except those that move clients.
     pub fn digest(&self) -> &str {
         &self.0.machine.digest
     }

@@ -16,11 +16,10 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
-use autoscaler_api::{SpecError, v1beta1};
+use autoscaler_api::{SpecError, Status};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds};
 use autoscaler_evaluation::spec::CompiledSpec;
-use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
 
@@ -76,13 +75,12 @@ impl Autoscaler {
     /// Builds the state from the object and its stored status. `epoch` is the number of the leader's term.
     pub(crate) fn resume(
         mut newest: watch::Receiver<Arc<Snapshot>>,
-        whole: &v1beta1::Status,
+        status: &Status,
         min_interval: Duration,
         continuity: Continuity,
         epoch: u64,
         clock: &Clock,
     ) -> Self {
-        let status = &whole.base;
         let snapshot = newest.borrow_and_update().clone();
         let spec = compile(&snapshot, min_interval);
         let allowed = skew_allowed(&spec);
@@ -91,7 +89,7 @@ impl Autoscaler {
         let now = correction.apply(clock.now());
         let lost = snapshot.is_status_lost;
         let mut memory = Memory::resume(
-            whole,
+            status,
             lost,
             Resumption {
                 continuity,
@@ -101,7 +99,7 @@ impl Autoscaler {
         );
         // A newly detected gap in the history must be stored before the Lease is released. Otherwise the next leader
         // would not know about the gap (R16).
-        let owed = memory.history.uncertain_since == Some(now);
+        let is_write_pending = memory.history.uncertain_since == Some(now);
         let mut membership = MembershipState::from_status(status);
         membership.begin_term(epoch);
         let has_no_status = lost || status.observed_generation.is_none();
@@ -114,8 +112,9 @@ impl Autoscaler {
             memory.unconfirmed = membership.unconfirmed_write(&summary, now);
         }
         let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
-        let is_evaluated = status.evaluated_generation() == Some(snapshot.generation);
-        events.extend(mistake_warning(&spec, now).filter(|(event, _)| !(is_evaluated && was_sent(event, &summary))));
+        if status.evaluated_generation() != Some(snapshot.generation) {
+            events.extend(mistake_warning(&spec, now));
+        }
         Self {
             busy_pods: BusyPodsState::from_status(status, now).map(Box::new),
             spec,
@@ -124,7 +123,7 @@ impl Autoscaler {
             forecasts: Forecasts::default(),
             membership,
             rebalance: RebalanceState::from_status(status, now),
-            status: StoredStatus::new(whole, snapshot.resource_version.clone(), owed),
+            status: StoredStatus::new(status, snapshot.resource_version.clone(), is_write_pending),
             events,
             queue_entry: QueueEntry::default(),
             min_interval,
@@ -204,9 +203,6 @@ impl Autoscaler {
             self.events.extend(mistake_warning(&self.spec, self.latest));
         } else if snapshot.requests.lint_ignore != self.snapshot.requests.lint_ignore {
             self.events.extend(mistake_warning(&self.spec, self.latest));
-            self.status.mark_pending();
-        }
-        if snapshot.version != self.snapshot.version {
             self.status.mark_pending();
         }
         if snapshot.requests.paused_until != self.snapshot.requests.paused_until {
@@ -312,12 +308,6 @@ fn mistake_warning(spec: &Result<CompiledSpec, SpecError>, now: Timestamp) -> Op
     let spec = spec.as_ref().ok().filter(|spec| spec.has_likely_mistake)?;
     let reason = reason::SUSPICIOUS_QUERY.to_owned();
     Some((EventNote::condition(false, reason, spec.flaws.first()?.clone()), now))
-}
-
-/// Returns whether an earlier leader has sent this warning. A decision without it is from a version that sent none.
-fn was_sent(warning: &EventNote, stored: &Summary) -> bool {
-    // A mere hint does not name the annotation.
-    stored.is_blocked || stored.begins_with(warning.note()) && stored.mentions(LINT_IGNORE)
 }
 
 /// Returns how far a stored timestamp may be ahead of the local clock (R17).

@@ -15,8 +15,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::autoscaler::split_api_version;
-use autoscaler_api::v1beta1::ObjectReference;
+use autoscaler_api::ObjectReference;
+use autoscaler_api::split_api_version;
 use autoscaler_core::per_pod::{PodPhase, PodSamples};
 use autoscaler_core::{Failure, FailureClass, Reading};
 use autoscaler_evaluation::spec::ApiMetric;

@@ -6,7 +6,7 @@ pub(crate) mod status;
 
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
 use autoscaler_core::decision::MetricStep;
@@ -75,19 +75,6 @@ pub(crate) async fn report_generation(context: &Context, autoscaler: &mut Autosc
 /// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
     let mode = effective_mode(&autoscaler.snapshot, context.settings.max_mode, acted.at());
-    if std::mem::replace(&mut autoscaler.status.mode, mode) != mode {
-        autoscaler.status.mark_pending();
-    }
-    let readiness_loss = autoscaler.memory.readiness_loss.encode();
-    if autoscaler.status.readiness_loss != readiness_loss {
-        autoscaler.status.readiness_loss = readiness_loss;
-        autoscaler.status.mark_pending();
-    }
-    let with_series = &autoscaler.memory.evaluation.queries_with_series;
-    if autoscaler.status.queries_with_series != *with_series {
-        autoscaler.status.queries_with_series.clone_from(with_series);
-        autoscaler.status.mark_pending();
-    }
     let accepted = autoscaler.status.accepted();
     let unaccepted = autoscaler.status.unaccepted();
     let newest = unaccepted.as_ref().unwrap_or(&accepted);
@@ -97,12 +84,9 @@ fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted
     if matches!(acted.effect(), Effect::Scaled { .. }) && newest.observed_generation != Some(generation) {
         delayed.get_or_insert((generation, context.clock.boot().plus(GENERATION_DELAY)));
     }
-    let is_new_target = newest.target_uid != autoscaler.memory.target_uid;
-    status::resets::record(&mut autoscaler.status, acted, is_new_target);
-    let next = status::after(autoscaler, newest, acted, acted.at());
+    let next = status::after(autoscaler, newest, acted, mode, acted.at());
     // A membership check may already have stored the conditions, and a new summary alone would not be written.
-    let is_blocked =
-        |status: &MetricAutoscalerStatus| Summary::parse(status.summary.as_deref().unwrap_or_default()).is_blocked;
+    let is_blocked = |status: &Status| Summary::parse(status.summary.as_deref().unwrap_or_default()).is_blocked;
     if autoscaler.has_members() && is_blocked(&accepted) != is_blocked(&next) {
         autoscaler.status.mark_pending();
     }
@@ -134,11 +118,7 @@ fn note_membership_check(context: &Context, autoscaler: &mut Autoscaler) -> Time
 
 /// Returns the condition changes that have not been logged or sent as events yet, and marks them as reported. Each
 /// change is reported once, even if the status write fails.
-fn unreported_changes(
-    stored: &mut StoredStatus,
-    accepted: &MetricAutoscalerStatus,
-    next: &MetricAutoscalerStatus,
-) -> Vec<ConditionChange> {
+fn unreported_changes(stored: &mut StoredStatus, accepted: &Status, next: &Status) -> Vec<ConditionChange> {
     ConditionChange::between(&stored.report(&accepted.conditions, &next.conditions), &next.conditions)
 }
 
@@ -312,7 +292,7 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
 mod tests {
     use std::sync::Arc;
 
-    use autoscaler_api::conditions::{ConditionType, Status, Verdict, reason, set_condition};
+    use autoscaler_api::conditions::{ConditionStatus, ConditionType, Verdict, reason, set_condition};
     use prometheus_client::encoding::text::encode;
 
     use super::*;
@@ -333,13 +313,13 @@ mod tests {
         context.metrics.show(name, &uid, Gauges::default(), Vec::new(), None);
         let verdict = Verdict {
             condition: ConditionType::AbleToScale,
-            status: Status::True,
+            status: ConditionStatus::True,
             reason: reason::READY_FOR_NEW_SCALE,
             message: "any message".to_owned(),
             observed_generation: None,
         };
         let now = autoscaler.now(&context.clock);
-        let mut status = MetricAutoscalerStatus::default();
+        let mut status = Status::default();
         set_condition(&mut status.conditions, verdict, now);
         autoscaler.status.keep(&status);
         report_membership_check(&context, &mut autoscaler).await;

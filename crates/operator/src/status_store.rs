@@ -7,8 +7,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::status::Summary;
-use autoscaler_api::{GROUP, KIND, MetricAutoscalerStatus};
+use autoscaler_api::{GROUP, KIND, Status, VERSION};
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
@@ -16,14 +15,12 @@ use serde_json::{Value, json};
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{FIELD_MANAGER, resources};
-use crate::autoscaler::outdated_crd::OutdatedCrd;
+use crate::autoscaler::outdated_crd::{OutdatedCrd, remove_rejected};
 use crate::autoscaler::status::{StatusWrite, StoredStatus, WriteFailure};
 use crate::context::Context;
 
 const CRD_IS_OUTDATED: &str =
     "the CRD of MetricAutoscaler is outdated, so some status fields are not stored: apply the CRDs of this version";
-const REBALANCE_NOT_STORED: &str = "the installed CustomResourceDefinition lacks status.rebalance, so each new leader may \
-    move clients again: apply the CRDs of this operator version";
 
 /// Stores a status that records an action that the caller is about to take: a request to a member, or a scale-down to
 /// zero. The caller must not act unless the write is accepted (M15).
@@ -31,7 +28,7 @@ pub(crate) async fn store(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
 ) -> StatusWrite {
     if !stored.may_store(context.clock.boot()) {
         return StatusWrite::NotAccepted;
@@ -46,7 +43,7 @@ pub(crate) async fn store_unless_edited(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
 ) -> StatusWrite {
     if !stored.may_store(context.clock.boot()) {
         return StatusWrite::NotAccepted;
@@ -67,7 +64,7 @@ pub(crate) async fn send(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
 ) -> StatusWrite {
     let mut result = apply(context, snapshot, stored, next).await;
     if result.as_ref().is_err_and(CallError::is_conflict) {
@@ -85,7 +82,7 @@ async fn record_result(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
     result: Result<String, CallError>,
 ) -> StatusWrite {
     let category = result.as_ref().err().map(CallError::category);
@@ -137,67 +134,49 @@ async fn is_gone(client: &Client, guard: &ApiGuard, known: &Snapshot) -> bool {
     }
 }
 
+/// Writes the status. Retries without each field that an outdated CRD rejects, because Helm does not upgrade CRDs.
 async fn apply(
     context: &Context,
     snapshot: &Snapshot,
     stored: &mut StoredStatus,
-    next: &MetricAutoscalerStatus,
+    next: &Status,
 ) -> Result<String, CallError> {
-    let mut whole = stored.whole(next);
-    whole.operator_lease = Some(context.settings.lease.clone());
-    let mut result = patch(context, snapshot, stored, json!(whole)).await;
-    // The CRDs of the last releases lack only these fields, and must keep the others.
-    if is_rejected(next, &result) && whole.queries_with_series.take().is_some() {
-        result = patch(context, snapshot, stored, json!(whole)).await;
-    }
-    if is_rejected(next, &result) && whole.replicas_reset.take().is_some() {
-        result = patch(context, snapshot, stored, json!(whole)).await;
-    }
-    match result {
-        // Scaling works without these fields, so a CRD that lacks only them must not stop the autoscaler.
-        Err(error) if OutdatedCrd::from_error(next, &error).is_some() => {
-            if stored.record_error_if_new(CRD_IS_OUTDATED) {
-                tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, %error, "{CRD_IS_OUTDATED}");
+    let mut status = json!(next);
+    status["operatorLease"] = json!(context.settings.lease);
+    let mut is_whole = stored.outdated_crd.is_none();
+    loop {
+        let result = patch(context, snapshot, stored, &status).await;
+        match &result {
+            Err(error) if remove_rejected(&mut status, error) => {
+                is_whole = false;
+                if stored.record_error_if_new(CRD_IS_OUTDATED) {
+                    tracing::warn!(namespace = %snapshot.namespace, name = %snapshot.name, %error, "{CRD_IS_OUTDATED}");
+                }
+                continue;
             }
-            let mut summary = Summary::parse(next.summary.as_deref().unwrap_or_default());
-            let mut next = json!(next);
-            if stored.rebalance.is_some() && !summary.mentions(REBALANCE_NOT_STORED) {
-                summary.warnings.push(REBALANCE_NOT_STORED.to_owned());
-                next["summary"] = summary.render().into();
-            }
-            patch(context, snapshot, stored, next).await
+            Ok(_) if is_whole => stored.clear_logged_errors(),
+            Ok(_) | Err(_) => {}
         }
-        // A status that only reports an outdated CRD omits the rejected fields, so its cause remains.
-        Ok(version) if stored.outdated_crd.is_none() => {
-            stored.clear_logged_errors();
-            Ok(version)
-        }
-        result => result,
+        return result;
     }
-}
-
-fn is_rejected(status: &MetricAutoscalerStatus, result: &Result<String, CallError>) -> bool {
-    let error = result.as_ref().err();
-    error.is_some_and(|error| OutdatedCrd::from_error(status, error).is_some())
 }
 
 async fn patch(
     context: &Context,
     snapshot: &Snapshot,
     stored: &StoredStatus,
-    next: Value,
+    next: &Value,
 ) -> Result<String, CallError> {
     let Snapshot {
         namespace, name, uid, ..
     } = snapshot;
-    let version = snapshot.version;
     let body = json!({
-        "apiVersion": format!("{GROUP}/{version}"),
+        "apiVersion": format!("{GROUP}/{VERSION}"),
         "kind": KIND,
         "metadata": {"name": name, "uid": uid, "resourceVersion": stored.resource_version},
         "status": next,
     });
-    let api = resources::in_version(&context.client, version, Some(namespace));
+    let api = resources::autoscalers(&context.client, Some(namespace));
     let parameters = PatchParams::apply(FIELD_MANAGER).force();
     let patch = Patch::Apply(&body);
     let written = api.patch_status(name, &parameters, &patch);

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use autoscaler_api::{GROUP, MetricAutoscalerStatus};
+use autoscaler_api::{GROUP, Status};
 use autoscaler_testkit::audit::Mark;
 use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
@@ -205,9 +205,9 @@ async fn denied_status_writes_back_off_and_do_not_repeat_events() {
         let events = env.events("web", reason).await;
         assert_eq!(events.len(), 1, "{events:#?}");
     }
-    let unseen = MetricAutoscalerStatus {
+    let unseen = Status {
         observed_generation: Some(-1),
-        ..MetricAutoscalerStatus::default()
+        ..Status::default()
     };
     assert_eq!(env.status("web").await, unseen);
     // Denied writes back off: one at the start, and then after 1, 2, 4, 8 and more seconds.

@@ -23,7 +23,7 @@ fn autoscaler(env: &TestEnv, version: &str, fields: &str) -> String {
         env.load()
     );
     env.autoscaler_manifest("web", "Deployment", "web", &spec)
-        .replace("v1alpha1", version)
+        .replace("v1beta1", version)
 }
 
 fn workload(env: &TestEnv) -> String {
@@ -71,8 +71,9 @@ async fn argo_cd_syncs_an_autoscaler_with_empty_values() {
         let env = &application.env;
         env.wait_replicas("Deployment", "web", 1).await;
         let _operator = env.operator().await;
-        for (fields, replicas) in RELEASES {
-            application.write("autoscaler.yaml", &autoscaler(env, "v1beta1", fields));
+        let versions = ["v1alpha1", "v1alpha1", "v1beta1", "v1beta1", "v1beta1"];
+        for ((fields, replicas), version) in RELEASES.into_iter().zip(versions) {
+            application.write("autoscaler.yaml", &autoscaler(env, version, fields));
             application.wait_healthy(&application.push("true").await).await;
             assert_scales(env, fields, replicas).await;
         }

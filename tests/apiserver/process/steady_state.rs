@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use autoscaler_api::MetricAutoscaler;
+use autoscaler_api::Autoscaler;
 use autoscaler_testkit::exporter::Shape;
 use autoscaler_testkit::wait::eventually;
 use kube::api::ListParams;
@@ -151,7 +151,7 @@ async fn wait_all_ready(env: &TestEnv, count: u32) {
     .await;
 }
 
-fn is_ready(autoscaler: &MetricAutoscaler) -> bool {
+fn is_ready(autoscaler: &Autoscaler) -> bool {
     let conditions = autoscaler.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().any(|condition| {
         condition.type_ == "Ready" && condition.status == "True" && condition.reason != "NoUsableMetric"

@@ -83,8 +83,7 @@ async fn r33_forecast_survives_a_restart_and_a_failed_history_leaves_scaling_to_
     env.create(&env.beta("Deployment", "web", forecasting(3_600))).await;
     let operator = env.operator_with("operator", &["--export-values"]).await;
     env.wait_wanted("Deployment", "web", 4).await;
-    let predicted =
-        |status: &autoscaler_api::MetricAutoscalerStatus| status.current_metrics.first()?.prediction.clone();
+    let predicted = |status: &autoscaler_api::Status| status.current_metrics.first()?.prediction.clone();
     assert_eq!(env.wait_status("web", "a forecast", predicted).await, "400");
     assert!((operator.metric("metric_autoscaler_forecast_value", "").await - 400.0).abs() < 0.1);
     operator.wait_evaluations(3).await;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 pub(crate) use acceptance::repository;
-use autoscaler_api::MetricAutoscaler;
+use autoscaler_api::Autoscaler;
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::wait::{DEADLINE, eventually};
 use kube::Api;
@@ -43,7 +43,7 @@ pub(crate) async fn install(plane: &ControlPlane) {
     for role in ["operator_role.yaml", "metrics_role.yaml", "profile_role.yaml"] {
         plane.apply(&rbac_file(role)).await.unwrap();
     }
-    let autoscalers: Api<MetricAutoscaler> = Api::all(plane.client_as_admin());
+    let autoscalers: Api<Autoscaler> = Api::all(plane.client_as_admin());
     let one = ListParams::default().limit(1);
     eventually("the CRD is served", DEADLINE, || autoscalers.list_metadata(&one)).await;
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use autoscaler_api::{GROUP, KIND, MetricAutoscaler, MetricAutoscalerStatus};
+use autoscaler_api::{Autoscaler, GROUP, KIND, Status};
 use autoscaler_testkit::audit::{AuditLog, Mark};
 use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::environment::{clean_command, helm, path_with};
@@ -252,17 +252,17 @@ impl TestEnv {
         self.create(&self.autoscaler_manifest(name, kind, target, spec)).await;
     }
 
-    /// Returns the YAML of a `v1alpha1` autoscaler. `spec` is the YAML that follows `scaleTargetRef`.
+    /// Returns the YAML of an autoscaler. `spec` is the YAML that follows `scaleTargetRef`.
     pub(crate) fn autoscaler_manifest(&self, name: &str, kind: &str, target: &str, spec: &str) -> String {
         let api_version = api_version(kind);
         format!(
-            "apiVersion: metricautoscaler.dev/v1alpha1\nkind: MetricAutoscaler\nmetadata: {{name: {name}, namespace: \
+            "apiVersion: metricautoscaler.dev/v1beta1\nkind: MetricAutoscaler\nmetadata: {{name: {name}, namespace: \
              {}}}\nspec:\n  scaleTargetRef: {{apiVersion: {api_version}, kind: {kind}, name: {target}}}\n{spec}",
             self.namespace
         )
     }
 
-    /// Returns the JSON of a `v1beta1` autoscaler that is named after its target, with a one-second interval and no
+    /// Returns the JSON of an autoscaler that is named after its target, with a one-second interval and no
     /// stabilization window. `fields` are added to the spec, and override these defaults.
     pub(crate) fn beta(&self, kind: &str, name: &str, mut fields: Value) -> String {
         let mut spec = json!({
@@ -320,7 +320,7 @@ impl TestEnv {
     }
 
     /// Returns the typed `MetricAutoscaler` API in this namespace.
-    pub(crate) fn autoscalers(&self) -> Api<MetricAutoscaler> {
+    pub(crate) fn autoscalers(&self) -> Api<Autoscaler> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
@@ -336,7 +336,7 @@ impl TestEnv {
         &self,
         operator: Operator,
         name: &str,
-        edit: impl FnOnce(&mut MetricAutoscalerStatus),
+        edit: impl FnOnce(&mut Status),
     ) -> Operator {
         operator.process.terminate(DEADLINE).await.unwrap();
         let mut status = self.status(name).await;
@@ -403,8 +403,8 @@ impl TestEnv {
     }
 
     /// Returns the current status of an autoscaler, even if its spec cannot be parsed.
-    pub(crate) async fn status(&self, name: &str) -> MetricAutoscalerStatus {
-        let resource = ApiResource::erase::<MetricAutoscaler>(&());
+    pub(crate) async fn status(&self, name: &str) -> Status {
+        let resource = ApiResource::erase::<Autoscaler>(&());
         let api: Api<DynamicObject> = Api::namespaced_with(self.client.clone(), &self.namespace, &resource);
         // The API server may close an idle connection just as a long test reuses it.
         let status = eventually(name, DEADLINE, || api.get(name)).await.data["status"].take();
@@ -424,12 +424,7 @@ impl TestEnv {
     }
 
     /// Waits until `fits` returns a value for the autoscaler's status, and returns that value.
-    pub(crate) async fn wait_status<T>(
-        &self,
-        name: &str,
-        what: &str,
-        fits: impl Fn(&MetricAutoscalerStatus) -> Option<T>,
-    ) -> T {
+    pub(crate) async fn wait_status<T>(&self, name: &str, what: &str, fits: impl Fn(&Status) -> Option<T>) -> T {
         eventually(&format!("{name}: {what}"), DEADLINE, || async {
             let status = self.status(name).await;
             fits(&status).ok_or_else(|| format!("{status:#?}"))

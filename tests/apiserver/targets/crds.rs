@@ -1,6 +1,6 @@
-//! The installed CRD differs from the operator's (R23): it validates nothing, or lacks a field or a version.
+//! The installed CRD differs from the operator's (R23): it validates nothing, or lacks a field.
 
-use autoscaler_api::KIND;
+use autoscaler_api::{KIND, Status};
 use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::wait::eventually;
 use kube::api::{Patch, PatchParams};
@@ -22,11 +22,7 @@ async fn install_variant(plane: &ControlPlane, change: impl Fn(&mut Value)) {
 
 /// Returns whether the API server rejects a status with this field in a dry run.
 async fn rejects_status(env: &TestEnv, name: &str, field: &str) -> bool {
-    rejects_value(env, name, field, json!("x")).await
-}
-
-async fn rejects_value(env: &TestEnv, name: &str, field: &str, value: serde_json::Value) -> bool {
-    let status = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": KIND, "status": {field: value}});
+    let status = json!({"apiVersion": "metricautoscaler.dev/v1beta1", "kind": KIND, "status": {field: "x"}});
     let parameters = PatchParams::apply("somebody").force().dry_run();
     let (api, patch) = (env.autoscalers(), Patch::Apply(status));
     api.patch_status(name, &parameters, &patch).await.is_err()
@@ -123,99 +119,49 @@ async fn r23_autoscaler_with_an_invalid_stored_spec_does_not_affect_other_autosc
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r22_crd_that_cannot_store_a_reset_keeps_the_other_status_fields() {
+async fn r21_outdated_crd_loses_only_the_status_fields_that_it_lacks() {
     let (plane, _alone) = SecondPlane::exclusive().await;
-    let env = TestEnv::on(plane, "no-reset").await;
+    let env = TestEnv::on(plane, "fewer-fields").await;
     env.set_load(300.0).await;
     env.workload("Deployment", "web", 1).await;
-    env.autoscale("web", "Deployment", "web", "").await;
+    let query = format!("{} or vector(0)", env.load());
+    let metric = json!({"prometheus": {"query": query}, "target": {"averageValue": 100}});
+    env.create(&env.beta("Deployment", "web", json!({"metrics": [metric]})))
+        .await;
     install_variant(plane, |schema| {
-        schema["status"]["properties"]
-            .as_object_mut()
-            .unwrap()
-            .remove("replicasReset");
+        let fields = schema["status"]["properties"].as_object_mut().unwrap();
+        fields.remove("queriesWithSeries").unwrap();
+        fields.remove("operatorLease").unwrap();
+        let of_metric = fields["currentMetrics"]["items"]["properties"].as_object_mut().unwrap();
+        of_metric.remove("proposal").unwrap();
     })
     .await;
-    let refused = || rejects_value(&env, "web", "replicasReset", json!({"replicas": 1}));
+    let refused = || rejects_status(&env, "web", "queriesWithSeries");
     eventually("the older CRD is in force", DEADLINE, refused).await;
-    let operator = env.operator().await;
-    for _ in 0..2 {
-        env.wait_wanted("Deployment", "web", 3).await;
-        env.scale_by_hand("Deployment", "web", 1).await;
-    }
-    env.wait_condition("web", "ReplicasKept", "False", "RepeatedResets")
-        .await;
-    operator.wait_evaluations(2).await;
-    let status = env.api(KIND).get("web").await.unwrap().data["status"].take();
-    assert_eq!(
-        [&status["effectiveMode"], &status["replicasReset"]],
-        [&json!("Active"), &json!(null)]
-    );
-    install(plane).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn m23_summary_names_an_outdated_crd_for_as_long_as_it_drops_the_times_of_rebalances() {
-    let (plane, _alone) = SecondPlane::exclusive().await;
-    let env = TestEnv::on(plane, "no-rebalance").await;
-    env.rights_are_missing();
-    env.set_load(100.0).await;
-    env.workload("StatefulSet", "web", 1).await;
-    let metric = json!({"name": "load", "prometheus": {"query": env.load()}, "target": {"averageValue": 100}});
-    let spec = json!({"metrics": [metric], "membership": {"profileName": "none"}, "rebalance": {}});
-    env.create(&env.beta("StatefulSet", "web", spec)).await;
-    let past = Patch::Merge(json!({"status": {"rebalance": {"lastTime": "2026-01-01T00:00:00Z"}}}));
-    env.api(KIND)
-        .patch_status("web", &PatchParams::default(), &past)
-        .await
-        .unwrap();
-    let operator = env.operator().await;
-    operator.wait_evaluations(1).await;
-
-    // Each edit causes a status write.
-    let maximum = std::cell::Cell::new(20);
-    let wait_until_named = async |is_named: bool| {
-        eventually("the summary follows the CRD", DEADLINE, || async {
-            let edit = Patch::Merge(json!({"spec": {"maxReplicas": maximum.replace(maximum.get() + 1)}}));
-            // The API server can fail a request while it replaces the CRD.
-            if env
-                .api(KIND)
-                .patch("web", &PatchParams::default(), &edit)
-                .await
-                .is_err()
-            {
-                return false;
-            }
-            operator.wait_evaluations(2).await;
-            env.status("web")
-                .await
-                .summary
-                .unwrap_or_default()
-                .contains("lacks status.rebalance")
-                == is_named
-        })
-        .await;
+    let _operator = env.operator().await;
+    let stored_at = async |replicas: i32| {
+        env.set_load(100.0 * f64::from(replicas)).await;
+        let has_scaled = |status: &Status| (status.last_replicas == Some(replicas)).then(|| status.clone());
+        env.wait_status("web", "the replicas follow the load", has_scaled).await
     };
-    install_variant(plane, |schema| {
-        schema["status"]["properties"]
-            .as_object_mut()
-            .unwrap()
-            .remove("rebalance")
-            .unwrap();
-    })
-    .await;
-    for _ in 0..3 {
-        wait_until_named(true).await;
+    for replicas in [3, 2] {
+        let status = stored_at(replicas).await;
+        assert_eq!(
+            (status.queries_with_series, status.current_metrics[0].proposal),
+            (None, None)
+        );
+        assert!(status.effective_mode.is_some() && status.current_metrics[0].value.is_some());
     }
     assert_eq!(logged(&env, "is outdated"), 1);
+
     install(plane).await;
-    wait_until_named(false).await;
+    eventually("the current CRD is in force", DEADLINE, || async { !refused().await }).await;
+    assert!(stored_at(4).await.queries_with_series.is_some());
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
+async fn operator_does_not_scale_while_an_outdated_crd_lacks_an_essential_status_field() {
     let (plane, _alone) = SecondPlane::exclusive().await;
     let env = TestEnv::on(plane, "older").await;
     env.set_load(300.0).await;
@@ -237,47 +183,8 @@ async fn operator_does_not_scale_while_an_outdated_crd_lacks_a_status_field() {
     env.set_load(500.0).await;
     operator.wait_evaluations(3).await;
     assert_eq!(env.replicas("Deployment", "web").await, 3);
-    assert_eq!(logged(&env, "is outdated"), 1);
 
     install(plane).await;
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     env.wait_wanted("Deployment", "web", 5).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn scaling_continues_while_v1beta1_is_removed_and_restored() {
-    let (plane, _alone) = SecondPlane::exclusive().await;
-    let env = TestEnv::on(plane, "alpha-only").await;
-    env.workload("Deployment", "web", 1).await;
-    env.autoscale("web", "Deployment", "web", "").await;
-    let _operator = env.operator().await;
-    let follows = async |replicas: i32| {
-        env.set_load(100.0 * f64::from(replicas)).await;
-        env.wait_status("web", "the replicas follow the load", |status| {
-            (status.last_replicas == Some(replicas)).then_some(())
-        })
-        .await;
-    };
-    follows(2).await;
-    env.autoscale("edited", "Deployment", "other", "").await;
-    env.edit("edited", json!({"spec": {"maxReplicas": 9}})).await;
-    let older = r#"patch crd metricautoscalers.metricautoscaler.dev --type=json -p [{"op":"remove","path":"/spec/versions/1"}]"#;
-    env.typed(older, "").await.unwrap();
-    let beta = env.api(KIND);
-    eventually("the older CRD is in force", DEADLINE, || async {
-        beta.get("web").await.is_err()
-    })
-    .await;
-    follows(3).await;
-    // Clear the managed fields of an object that was written as v1beta1, as the guide says.
-    let forget = Patch::Merge(json!({"metadata": {"managedFields": [{}]}, "spec": {"mode": "Paused"}}));
-    env.autoscalers()
-        .patch("edited", &PatchParams::default(), &forget)
-        .await
-        .unwrap();
-    env.wait_condition("edited", "Ready", "True", "Paused").await;
-    install(plane).await;
-    eventually("v1beta1 is served again", DEADLINE, || beta.get("web")).await;
-    follows(4).await;
 }

@@ -3,8 +3,8 @@
 
 use std::sync::LazyLock;
 
+use autoscaler_api::Spec;
 use autoscaler_api::status::MAX_HISTORY;
-use autoscaler_api::v1beta1::Spec;
 use autoscaler_core::{
     Change, ChangeCause, Continuity, Evidence, History, MetricReading, Observation, Policy, Quantity, Reading,
     Replicas, Seconds, Standing, Stored, decide,

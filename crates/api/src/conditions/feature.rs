@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use super::{Status, put_condition};
+use super::{ConditionStatus, put_condition};
 
 /// The type of a condition that reports on one optional feature. Its healthy status is True. If it is False, the
 /// autoscaler goes on scaling, and the reason says what becomes of the feature.
@@ -32,7 +32,7 @@ pub struct FeatureReason {
     /// The condition that has this reason.
     pub condition: FeatureCondition,
     /// The status that goes with this reason.
-    pub status: Status,
+    pub status: ConditionStatus,
     /// The description of the reason.
     pub meaning: &'static str,
     /// The action that the user should take. Empty if none is needed.
@@ -102,7 +102,7 @@ macro_rules! reasons {
         $(#[doc = $meaning] pub const $name: FeatureReason = FeatureReason {
             reason: $reason,
             condition: FeatureCondition::$condition,
-            status: Status::$status,
+            status: ConditionStatus::$status,
             meaning: $meaning,
             action: $action,
         };)+

@@ -3,10 +3,10 @@
 //! The constants, `docs/reference/reasons.md` and the check in [`set_condition`](super::set_condition) are all derived
 //! from this table.
 
+use super::ConditionStatus::{self, False, True, Unknown};
 use super::ConditionType::{
     self, AbleToScale, MembershipHealthy, MembershipStable, Ready, ScalingActive, ScalingLimited,
 };
-use super::Status::{self, False, True, Unknown};
 
 /// One row of the table of reasons.
 #[derive(Debug, Clone, Copy)]
@@ -14,7 +14,7 @@ pub struct Entry {
     /// The value of the condition's `reason` field.
     pub reason: &'static str,
     /// The condition types and statuses that can have this reason.
-    pub stands_in: &'static [(ConditionType, Status)],
+    pub stands_in: &'static [(ConditionType, ConditionStatus)],
     /// The description of the reason, line by line.
     pub meaning: &'static [&'static str],
     /// The action that the user should take. Empty if none is needed.
@@ -145,22 +145,22 @@ pub const EVENTS: &[(&str, &str)] = &[
 ];
 
 /// Returns whether the table allows `reason` for this condition type and status.
-pub fn is_documented(condition: ConditionType, status: Status, reason: &str) -> bool {
+pub fn is_documented(condition: ConditionType, status: ConditionStatus, reason: &str) -> bool {
     TABLE
         .iter()
         .any(|entry| entry.reason == reason && entry.stands_in.contains(&(condition, status)))
 }
 
 /// The conditions of an autoscaler that cannot compute a replica count.
-const CANNOT_DECIDE: &[(ConditionType, Status)] = &[(Ready, False), (ScalingActive, False)];
+const CANNOT_DECIDE: &[(ConditionType, ConditionStatus)] = &[(Ready, False), (ScalingActive, False)];
 /// The conditions of an autoscaler that can neither compute nor write a replica count.
-const CANNOT_ACT: &[(ConditionType, Status)] = &[(Ready, False), (ScalingActive, False), (AbleToScale, False)];
+const CANNOT_ACT: &[(ConditionType, ConditionStatus)] = &[(Ready, False), (ScalingActive, False), (AbleToScale, False)];
 /// The condition of an autoscaler whose replica count differs from what the metrics recommend.
-const LIMITED: &[(ConditionType, Status)] = &[(ScalingLimited, True)];
+const LIMITED: &[(ConditionType, ConditionStatus)] = &[(ScalingLimited, True)];
 /// The condition of an autoscaler while a member is joining or leaving.
-const IN_PROGRESS: &[(ConditionType, Status)] = &[(MembershipStable, False)];
+const IN_PROGRESS: &[(ConditionType, ConditionStatus)] = &[(MembershipStable, False)];
 /// The condition of an autoscaler whose members are unhealthy or cannot be checked.
-const UNHEALTHY: &[(ConditionType, Status)] = &[(MembershipHealthy, False)];
+const UNHEALTHY: &[(ConditionType, ConditionStatus)] = &[(MembershipHealthy, False)];
 
 macro_rules! reasons {
     ($($(#[doc = $meaning:literal])+ $name:ident = $reason:literal, $stands_in:expr, $action:literal;)+) => {

@@ -9,7 +9,7 @@ fn at(time: &str) -> Timestamp {
     time.parse().unwrap()
 }
 
-fn verdict(condition: ConditionType, status: Status, reason: &'static str) -> Verdict {
+fn verdict(condition: ConditionType, status: ConditionStatus, reason: &'static str) -> Verdict {
     Verdict {
         condition,
         status,
@@ -26,7 +26,7 @@ fn transition_time_changes_with_status_but_not_with_reason() {
 
     set_condition(
         &mut conditions,
-        ready(Status::True, reason::VALID_METRIC_FOUND),
+        ready(ConditionStatus::True, reason::VALID_METRIC_FOUND),
         at("2026-11-22T10:00:00.7Z"),
     );
     let first = conditions[0].last_transition_time.clone();
@@ -38,7 +38,7 @@ fn transition_time_changes_with_status_but_not_with_reason() {
 
     set_condition(
         &mut conditions,
-        ready(Status::True, reason::PAUSED),
+        ready(ConditionStatus::True, reason::PAUSED),
         at("2026-11-22T10:05:00Z"),
     );
     assert_eq!((conditions.len(), conditions[0].reason.as_str()), (1, "Paused"));
@@ -46,7 +46,7 @@ fn transition_time_changes_with_status_but_not_with_reason() {
 
     set_condition(
         &mut conditions,
-        ready(Status::False, reason::TARGET_NOT_FOUND),
+        ready(ConditionStatus::False, reason::TARGET_NOT_FOUND),
         at("2026-11-22T10:06:00Z"),
     );
     assert_eq!(conditions[0].last_transition_time, Time(at("2026-11-22T10:06:00Z")));
@@ -68,13 +68,25 @@ fn set_condition_sorts_conditions_by_type_and_keeps_unknown_types() {
     for (condition, status, reason) in [
         (
             ConditionType::ScalingLimited,
-            Status::False,
+            ConditionStatus::False,
             reason::DESIRED_WITHIN_RANGE,
         ),
-        (ConditionType::Ready, Status::True, reason::VALID_METRIC_FOUND),
-        (ConditionType::AbleToScale, Status::True, reason::READY_FOR_NEW_SCALE),
-        (ConditionType::ScalingActive, Status::True, reason::VALID_METRIC_FOUND),
-        (ConditionType::ScalingLimited, Status::True, reason::COOLING_DOWN),
+        (ConditionType::Ready, ConditionStatus::True, reason::VALID_METRIC_FOUND),
+        (
+            ConditionType::AbleToScale,
+            ConditionStatus::True,
+            reason::READY_FOR_NEW_SCALE,
+        ),
+        (
+            ConditionType::ScalingActive,
+            ConditionStatus::True,
+            reason::VALID_METRIC_FOUND,
+        ),
+        (
+            ConditionType::ScalingLimited,
+            ConditionStatus::True,
+            reason::COOLING_DOWN,
+        ),
     ] {
         set_condition(&mut conditions, verdict(condition, status, reason), now);
     }
@@ -88,7 +100,7 @@ fn set_condition_sorts_conditions_by_type_and_keeps_unknown_types() {
 #[test]
 fn message_over_the_schema_limit_is_truncated() {
     let mut conditions = Vec::new();
-    let mut long = verdict(ConditionType::Ready, Status::False, reason::INVALID_SPEC);
+    let mut long = verdict(ConditionType::Ready, ConditionStatus::False, reason::INVALID_SPEC);
     long.message = "ü".repeat(40_000);
     set_condition(&mut conditions, long, at("2026-11-22T10:00:00Z"));
     assert_eq!(conditions[0].message.chars().count(), MAX_CONDITION_MESSAGE);
@@ -116,7 +128,7 @@ fn every_reason_has_a_unique_camel_case_name_and_a_description() {
             "{} has a description that does not end with a period",
             entry.reason
         );
-        let faulty = |(condition, status): &(ConditionType, Status)| {
+        let faulty = |(condition, status): &(ConditionType, ConditionStatus)| {
             let is_no_fault = [ConditionType::ScalingLimited, ConditionType::MembershipStable].contains(condition);
             *status != condition.good() && !is_no_fault
         };
@@ -131,7 +143,7 @@ fn every_reason_has_a_unique_camel_case_name_and_a_description() {
 #[test]
 fn each_condition_has_a_reason_for_true_and_for_false() {
     for condition in ConditionType::ALL {
-        for status in [Status::True, Status::False] {
+        for status in [ConditionStatus::True, ConditionStatus::False] {
             assert!(
                 TABLE.iter().any(|entry| entry.stands_in.contains(&(condition, status))),
                 "{condition:?} {status:?}"

@@ -6,8 +6,8 @@ use autoscaler_core::{Seconds, Target, TargetKind};
 use kube::core::Selector;
 
 use super::target_from_quantity;
-use crate::v1beta1::source::PATH_MESSAGE;
-use crate::v1beta1::{ContainerResourceMetric, HpaSource, HpaTarget, MetricIdentifier, ResourceMetric, TargetType};
+use crate::spec::PATH_MESSAGE;
+use crate::{ContainerResourceMetric, HpaSource, HpaTarget, MetricIdentifier, ResourceMetric, TargetType};
 use crate::{IntOrQuantity, SpecError};
 
 /// The typical age of the data that a metrics API returns. A new replica affects the values only after this time.

@@ -8,14 +8,11 @@ use autoscaler_core::{MetricPolicy, Quantity, Seconds, Target, TargetKind};
 
 use super::{check_count, hpa, not_negative, queue, seconds, target_from_quantity};
 use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_METRICS, MAX_QUERY, MAX_SELECTOR_ENTRIES};
-use crate::v1beta1::{self, Metric, PrometheusMetric, SERIES_OR_PER_POD};
+use crate::spec::{Metric, SERIES_OR_PER_POD, Spec};
 use crate::{IntOrQuantity, MetricTarget, PerPod, PrometheusQuery, SpecError, WhenMissing, WhenNan};
 
 /// Returns the policy of each metric. `look_back` returns the lookback of the named metric's query.
-pub(super) fn policies(
-    spec: &v1beta1::Spec,
-    look_back: impl Fn(&str) -> Seconds,
-) -> Result<Vec<MetricPolicy>, SpecError> {
+pub(super) fn policies(spec: &Spec, look_back: impl Fn(&str) -> Seconds) -> Result<Vec<MetricPolicy>, SpecError> {
     let metrics = spec.named_metrics();
     let count = metrics.len() + usize::from(spec.queue.is_some());
     // An autoscaler that only its schedules wake needs no metric.
@@ -108,11 +105,10 @@ fn activation(path: &str, metric: &Metric) -> Result<Option<Quantity>, SpecError
 /// Validates a metric's source and returns its target value, or `None` if this version does not know the metric's kind.
 fn target(path: &str, name: &str, metric: &Metric) -> Result<Option<Target>, SpecError> {
     let mut sources = metric.hpa_sources();
-    match (metric.query(), sources.next(), sources.next()) {
+    match (&metric.prometheus, sources.next(), sources.next()) {
         (None, None, _) => Ok(None),
         (Some(prometheus), None, _) => {
             check_query(&format!("{path}.prometheus"), prometheus)?;
-            check_series(&format!("{path}.prometheus.series"), metric)?;
             query_target(&format!("{path}.target"), name, metric, prometheus).map(Some)
         }
         (None, Some(source), None) => hpa::target(path, name, source).map(Some),
@@ -144,6 +140,8 @@ fn check_query(path: &str, prometheus: &PrometheusQuery) -> Result<(), SpecError
         max_sample_age_seconds,
         look_back_seconds,
         per_pod,
+        source: _,
+        series,
     } = prometheus;
     check_count(&format!("{path}.query"), query.chars().count(), MAX_QUERY, "characters")?;
     for (field, given) in [
@@ -154,25 +152,16 @@ fn check_query(path: &str, prometheus: &PrometheusQuery) -> Result<(), SpecError
             seconds(&format!("{path}.{field}"), *given, 1, MAX_DAY_SECONDS)?;
         }
     }
-    per_pod
-        .as_ref()
-        .map_or(Ok(()), |labels| check_labels(&format!("{path}.perPod"), labels))
-}
-
-fn check_series(path: &str, metric: &Metric) -> Result<(), SpecError> {
-    let Some(PrometheusMetric {
-        query,
-        series: Some(series),
-        ..
-    }) = &metric.prometheus
-    else {
-        return Ok(());
-    };
-    if query.per_pod.is_some() {
+    if let Some(labels) = per_pod {
+        check_labels(&format!("{path}.perPod"), labels)?;
+    }
+    let Some(series) = series else { return Ok(()) };
+    let path = format!("{path}.series");
+    if per_pod.is_some() {
         return Err(SpecError::new(path, SERIES_OR_PER_POD));
     }
-    check_count(path, series.len(), MAX_SELECTOR_ENTRIES, "labels")?;
-    series.keys().try_for_each(|name| check_label(path, name))
+    check_count(&path, series.len(), MAX_SELECTOR_ENTRIES, "labels")?;
+    series.keys().try_for_each(|name| check_label(&path, name))
 }
 
 fn check_labels(path: &str, labels: &PerPod) -> Result<(), SpecError> {

@@ -6,7 +6,7 @@ use autoscaler_core::{MetricPolicy, Quantity, Seconds, TargetKind, WhenNan};
 
 use super::{check_count, in_range, not_negative, seconds, target_from_quantity};
 use crate::limits::{MAX_DAY_SECONDS, MAX_JOBS_PER_REPLICA, MAX_QUERY};
-use crate::v1beta1::{QUEUE_FORMS, Queue};
+use crate::spec::{QUEUE_FORMS, Queue};
 use crate::{IntOrQuantity, SpecError};
 
 const DEFAULT_DRAIN_SECONDS: i32 = 60;

@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::in_range;
 use crate::limits::{MAX_EXCEPTIONS, MAX_READY_AFTER_SECONDS, MAX_SCHEDULES};
-use crate::{SpecError, v1beta1};
+use crate::{Spec, SpecError};
 
 const DAYS: [&str; 7] = [
     "monday",
@@ -40,7 +40,7 @@ pub struct Calendar {
 
 impl Calendar {
     /// Parses the spec's time zone and schedules. A forecast uses UTC if the time zone is missing or unknown.
-    pub fn new(spec: &v1beta1::Spec) -> Self {
+    pub fn new(spec: &Spec) -> Self {
         let (mut list, mut errors) = (Vec::new(), Vec::new());
         let zone = time_zone(spec).map_err(|error| errors.push(error)).ok();
         let mut malformed_minimum = None;
@@ -89,7 +89,7 @@ impl Calendar {
 }
 
 /// Checks the rules that the CRD also enforces.
-pub(super) fn validate(spec: &v1beta1::Spec) -> Result<(), SpecError> {
+pub(super) fn validate(spec: &Spec) -> Result<(), SpecError> {
     if let Some(forecast) = &spec.forecast {
         let path = "spec.forecast.readyAfterSeconds";
         in_range(path, forecast.ready_after_seconds, 0, MAX_READY_AFTER_SECONDS)?;
@@ -128,7 +128,7 @@ pub(super) fn validate(spec: &v1beta1::Spec) -> Result<(), SpecError> {
 
 /// Finds the scheduled bounds that lie outside those of the spec. One that equals the spec's bound counts only if it is
 /// the only bound of its schedule.
-fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
+fn ineffective(spec: &Spec) -> Vec<SpecError> {
     let (least, most) = (spec.min_replicas, spec.max_replicas);
     let mut found = Vec::new();
     for (index, schedule) in spec.schedules.iter().enumerate() {
@@ -163,8 +163,8 @@ fn ineffective(spec: &v1beta1::Spec) -> Vec<SpecError> {
 }
 
 /// Returns false if two schedules repeat at times of day that never meet.
-fn may_overlap(one: &v1beta1::Schedule, other: &v1beta1::Schedule) -> bool {
-    let times = |schedule: &v1beta1::Schedule| time_of_day(&schedule.from).zip(time_of_day(&schedule.until));
+fn may_overlap(one: &crate::Schedule, other: &crate::Schedule) -> bool {
+    let times = |schedule: &crate::Schedule| time_of_day(&schedule.from).zip(time_of_day(&schedule.until));
     let (Some(one), Some(other)) = (times(one), times(other)) else {
         return true;
     };
@@ -178,7 +178,7 @@ fn may_overlap(one: &v1beta1::Schedule, other: &v1beta1::Schedule) -> bool {
     contains(one, other.0) || contains(other, one.0)
 }
 
-fn time_zone(spec: &v1beta1::Spec) -> Result<TimeZone, SpecError> {
+fn time_zone(spec: &Spec) -> Result<TimeZone, SpecError> {
     let error = |why: String| {
         let effect = if spec.schedules.is_empty() {
             "the operator uses UTC"
@@ -199,7 +199,7 @@ fn time_zone(spec: &v1beta1::Spec) -> Result<TimeZone, SpecError> {
 }
 
 /// Parses the times of a schedule. The error has the name of the wrong field.
-fn periods(schedule: &v1beta1::Schedule, zone: &TimeZone) -> Result<Periods, (&'static str, String)> {
+fn periods(schedule: &crate::Schedule, zone: &TimeZone) -> Result<Periods, (&'static str, String)> {
     let wrong = |field, text: &str, expected: &str| (field, format!("{text:?} is not {expected}"));
     if let Some(from) = time_of_day(&schedule.from) {
         if schedule.from.trim().starts_with("24") {
@@ -334,7 +334,7 @@ mod tests {
 
     use super::*;
 
-    fn spec(zone: &str, changes: &Value) -> v1beta1::Spec {
+    fn spec(zone: &str, changes: &Value) -> Spec {
         let mut office = json!({"name": "office", "minReplicas": 5, "from": "08:00", "until": "18:00"});
         for (field, value) in changes.as_object().unwrap() {
             office[field] = value.clone();

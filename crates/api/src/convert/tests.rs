@@ -14,7 +14,7 @@ fn metric() -> Value {
     json!({"name": "rate", "prometheus": {"query": "sum(rate(m[1m]))"}, "target": {"averageValue": 100}})
 }
 
-fn spec_with(change: impl FnOnce(&mut Value)) -> v1beta1::Spec {
+fn spec_with(change: impl FnOnce(&mut Value)) -> Spec {
     let mut spec = json!({
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
         "maxReplicas": 10,

@@ -4,11 +4,11 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::v1beta1::Spec;
+use crate::Spec;
 
 fn object(spec: &Value, status: &Value) -> DynamicObject {
     serde_json::from_value(json!({
-        "apiVersion": "metricautoscaler.dev/v1alpha1",
+        "apiVersion": "metricautoscaler.dev/v1beta1",
         "kind": "MetricAutoscaler",
         "metadata": {"name": "web", "namespace": "shop", "uid": "u1", "generation": 4},
         "spec": spec,

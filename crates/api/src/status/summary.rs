@@ -79,17 +79,6 @@ impl Summary {
         }
     }
 
-    /// Returns whether a parsed summary begins with `warning`. Compares only the first clause, because the summary may
-    /// be clipped.
-    pub fn begins_with(&self, warning: &str) -> bool {
-        self.outcome.starts_with(warning.split(':').next().unwrap_or_default())
-    }
-
-    /// Returns whether a parsed summary has `text` before the part about the members.
-    pub fn mentions(&self, text: &str) -> bool {
-        self.outcome.contains(text)
-    }
-
     /// Returns the reason that a parsed summary gives for a change. It follows a heading such as "scaling down from 3
     /// to 2: ", and a warning about a query can precede that.
     pub fn reason_of_change(&self, from: Replicas, to: Replicas) -> Option<&str> {

@@ -11,8 +11,8 @@ use crate::history::Gap;
 use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
-    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity,
-    Reading, Replicas, WhenMissing,
+    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity, Reading,
+    Replicas, WhenMissing,
 };
 
 /// The combined recommendation of all metrics.

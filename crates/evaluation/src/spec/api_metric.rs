@@ -1,6 +1,6 @@
 //! Describes a metric of the resource, custom or external metrics API.
 
-use autoscaler_api::v1beta1::{HpaSource, MetricIdentifier, ObjectReference};
+use autoscaler_api::{HpaSource, MetricIdentifier, ObjectReference};
 use jiff::SignedDuration;
 use kube::core::Selector;
 

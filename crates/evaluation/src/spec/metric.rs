@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::{Metric, PrometheusMetric, Spec, digest};
+use autoscaler_api::{Metric, PrometheusQuery, Spec, digest};
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::{WhenMissing, WhenNan};
 use autoscaler_promql::{Pick, PlannedQuery, PodLabels, ProbeContext};
@@ -164,14 +164,9 @@ impl QueryMetric {
         }
     }
 
-    fn new(name: String, metric: &Metric, prometheus: &PrometheusMetric, shared_for: Duration) -> Self {
-        let PrometheusMetric {
-            query: prometheus,
-            source,
-            series,
-        } = prometheus;
+    fn new(name: String, metric: &Metric, prometheus: &PrometheusQuery, shared_for: Duration) -> Self {
         let planned = PlannedQuery::new(&prometheus.query, prometheus.look_back());
-        let query = match series {
+        let query = match &prometheus.series {
             Some(labels) => planned.with_pick(Pick(labels.clone()), shared_for),
             None => planned,
         };
@@ -188,7 +183,7 @@ impl QueryMetric {
         Self {
             name,
             query,
-            source: source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
+            source: prometheus.source.as_deref().unwrap_or(DEFAULT_SOURCE).to_owned(),
             checks,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_api::v1beta1::Spec;
+use autoscaler_api::Spec;
 use autoscaler_core::{Policy, SelectPolicy, Target, TargetKind};
 use autoscaler_promql::checks::Mean;
 use autoscaler_promql::mistakes::{

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::Spec;
+use autoscaler_api::Spec;
 use autoscaler_core::WhenMissing;
 use autoscaler_promql::mistakes::advised_range;
 use autoscaler_promql::plan::{Fix, Pitfall};
@@ -173,7 +173,7 @@ fn rate_of_gauge(plan: &QueryPlan, facts: &Facts) -> Option<Mistake> {
 
 fn pitfall_mistake(pitfall: &Pitfall, metric: &Metric) -> Option<Mistake> {
     let written = metric.spec.prometheus.as_ref()?;
-    let needs_one = written.query.per_pod.is_none() && written.series.is_none();
+    let needs_one = written.per_pod.is_none() && written.series.is_none();
     let (rule, message, better) = match pitfall {
         Pitfall::RangeResult => (
             Rule::RangeResult,

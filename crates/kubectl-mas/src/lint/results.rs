@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use autoscaler_api::v1beta1::PrometheusMetric;
+use autoscaler_api::PrometheusQuery;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{Quantity, Target, TargetKind, WhenMissing, ratio::desired_replicas};
 use autoscaler_promql::archive::{Archive, Points, Refusal};
@@ -65,7 +65,7 @@ pub(super) async fn mistakes(
         .plan()
         .is_ok_and(|plan| plan.is_quantile || is_counter.unwrap_or(plan.counter.is_some()));
 
-    let mistake = match (series.as_slice(), &written.query.per_pod) {
+    let mistake = match (series.as_slice(), &written.per_pod) {
         // The rules QuantileWithoutLe and ShortRange have the cause.
         ([], _) if absent.is_none() && query.pitfalls().contains(&Pitfall::WithoutLe) => None,
         ([], _) if absent.is_none() && slowest.is_some_and(|interval| too_short(query, interval).is_some()) => None,
@@ -131,7 +131,7 @@ fn unused_selector(selector: &str, metric: &Metric) -> Mistake {
     Mistake::new(Rule::NoSeries, QUERY, message).guessed(true)
 }
 
-fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake {
+fn several(metric: &Metric, written: &PrometheusQuery, count: usize) -> Mistake {
     let mut message = format!("the query returns {count} series right now, but must return one");
     let plan = metric.query.as_ref().and_then(|query| query.plan().ok());
     let (function, first) = match metric.policy.target.map(Target::kind) {
@@ -154,7 +154,7 @@ fn several(metric: &Metric, written: &PrometheusMetric, count: usize) -> Mistake
         message.push_str("; for copies of one total, use max");
     }
     let of_containers = metric.query.as_ref().and_then(|it| it.with_fixes(&[Fix::Containers]));
-    let query = bracketed(of_containers.as_ref().unwrap_or(&written.query.query));
+    let query = bracketed(of_containers.as_ref().unwrap_or(&written.query));
     Mistake::new(Rule::SeveralSeries, QUERY, message)
         .better(format!("{first}{function}{}{query}", by.unwrap_or_default()))
 }

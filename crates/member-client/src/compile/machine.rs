@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use autoscaler_api::MembershipProfileSpec;
+use autoscaler_api::ProfileSpec;
 use autoscaler_api::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 use autoscaler_api::profile::{AllowedSizes, ProfileStep, QuorumRule, SizeRule};
 use autoscaler_core::membership::{DrainStep, Profile, Quorum, Sizes, Times, Undo};
@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 
 use super::{ACT_SECONDS, Compiler};
 
-pub(super) fn profile(compiler: &mut Compiler, spec: &MembershipProfileSpec) -> Option<Profile> {
+pub(super) fn profile(compiler: &mut Compiler, spec: &ProfileSpec) -> Option<Profile> {
     let sizes = sizes(compiler, spec.sizes.as_ref());
     let times = times(compiler, spec);
     Some(Profile {
@@ -73,7 +73,7 @@ fn sizes(compiler: &mut Compiler, rule: Option<&SizeRule>) -> Option<Sizes> {
     }
 }
 
-fn times(compiler: &mut Compiler, spec: &MembershipProfileSpec) -> Option<Times> {
+fn times(compiler: &mut Compiler, spec: &ProfileSpec) -> Option<Times> {
     let given = spec.times.clone().unwrap_or_default();
     let mut time = |name: &str, given: Option<i32>, default: i32, least: i32| {
         let value = given.unwrap_or(default);
@@ -112,7 +112,7 @@ fn times(compiler: &mut Compiler, spec: &MembershipProfileSpec) -> Option<Times>
 const SENDING_SECONDS: i32 = 5;
 
 /// Returns the longest `timeoutSeconds` of the profile's acts.
-fn longest_reply(spec: &MembershipProfileSpec) -> i32 {
+fn longest_reply(spec: &ProfileSpec) -> i32 {
     let steps = spec.drain.iter().flatten();
     let acts = steps.flat_map(|step| [Some(&step.act), step.undo.as_ref().map(|undo| &undo.act)]);
     let acts = acts.chain([spec.forget.as_ref()]).flatten();
@@ -128,8 +128,14 @@ const LANGUAGE: &str = "1";
 const DIGEST_LENGTH: usize = 16;
 
 /// Returns a hash of the spec's content. An operation stores the hash to detect edits of its profile (M9).
-fn digest_of(spec: &MembershipProfileSpec) -> String {
-    let text = serde_json::to_string(spec).expect("a spec always serializes to JSON");
+/// The fields that move clients do not count, because an edit of them must not abort a leave.
+fn digest_of(spec: &ProfileSpec) -> String {
+    let hashed = ProfileSpec {
+        rebalance: None,
+        move_clients: None,
+        ..spec.clone()
+    };
+    let text = serde_json::to_string(&hashed).expect("a spec always serializes to JSON");
     let sum = digest(&SHA256, format!("{LANGUAGE}\n{text}").as_bytes());
     let mut text = String::new();
     for byte in sum.as_ref().iter().take(DIGEST_LENGTH) {

@@ -15,7 +15,6 @@ pub(super) fn requests(compiler: &mut Compiler, spec: &RebalanceRequests) -> Opt
     });
     let disconnect = compiler.request("spec.rebalance.disconnect", &spec.disconnect, false, true);
     Some(RebalancePart {
-        spec: spec.clone(),
         connections: connections?,
         clients: clients?,
         fallback_clients: fallback_clients?,
@@ -31,7 +30,7 @@ pub(super) fn validate_move(compiler: &mut Compiler, spec: &ProfileSpec) {
             "requires spec.rebalance, which has the requests that move clients",
         );
     }
-    let drain = spec.base.drain.as_deref().unwrap_or_default();
+    let drain = spec.drain.as_deref().unwrap_or_default();
     let next = drain.iter().position(|it| it.name == step.before);
     let earlier = &drain[..next.unwrap_or(0)];
     if earlier.is_empty() || earlier.iter().any(|it| it.commits == Some(true)) {

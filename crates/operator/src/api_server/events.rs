@@ -16,7 +16,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_api::{ScaleTargetRef, v1beta1};
+use autoscaler_api::{ScaleTargetRef, VERSION};
 use autoscaler_core::Replicas;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, ObjectReference};
@@ -249,7 +249,7 @@ impl Events {
             message: Some(note),
             involved_object: ObjectReference {
                 // `kubectl events --for` selects on the preferred version.
-                api_version: Some(format!("{}/{}", autoscaler_api::GROUP, v1beta1::VERSION)),
+                api_version: Some(format!("{}/{}", autoscaler_api::GROUP, VERSION)),
                 kind: Some(autoscaler_api::KIND.to_owned()),
                 namespace: Some(about.namespace.clone()),
                 name: Some(about.name.clone()),

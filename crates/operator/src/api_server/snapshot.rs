@@ -2,16 +2,13 @@
 
 mod requests;
 
-use autoscaler_api::v1beta1::Rebalance;
-use autoscaler_api::{
-    Membership, MetricAutoscalerStatus, Mode, ScaleTargetRef, SpecError, VERSION, annotations, v1beta1,
-};
+use autoscaler_api::Rebalance;
+use autoscaler_api::{Membership, Mode, ScaleTargetRef, Spec, SpecError, Status, annotations};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::{DynamicObject, ObjectMeta};
 use serde_json::{Value, json};
 
-use crate::api_server::FIELD_MANAGER;
 pub(crate) use requests::Requests;
 
 /// One revision of an autoscaler, as the watch delivered it.
@@ -33,15 +30,13 @@ pub(crate) struct Snapshot {
     pub has_finalizer: bool,
     /// The user's requests from annotations.
     pub requests: Requests,
-    /// The API version that the operator uses to write to this object.
-    pub version: &'static str,
     /// The parsed spec, or the reason why it is invalid.
     pub parsed: Result<CachedSpec, SpecError>,
     /// The scale target. It may be available even if the rest of the spec is invalid.
     pub reference: Option<ScaleTargetRef>,
     /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
-    status: Option<Box<v1beta1::Status>>,
+    status: Option<Box<Status>>,
 }
 
 /// The namespace and name of an autoscaler.
@@ -56,7 +51,7 @@ impl Snapshot {
     /// Parses an object leniently. Returns `None` only if the namespace, name, UID or `resourceVersion` is missing,
     /// which does not happen with a real API server.
     pub(crate) fn from_object(object: &DynamicObject) -> Option<Self> {
-        let (metadata, parsed) = (&object.metadata, v1beta1::Spec::parse(object));
+        let (metadata, parsed) = (&object.metadata, Spec::parse(object));
         Some(Self {
             namespace: metadata.namespace.clone()?,
             name: metadata.name.clone()?,
@@ -68,13 +63,10 @@ impl Snapshot {
             deleted: metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
             requests: Requests::from_annotations(object),
-            version: version(object),
             parsed: parsed.spec.map(|spec| CachedSpec::new(spec, &object.data["spec"])),
             reference: parsed.reference,
             is_status_lost: parsed.status_error.is_some(),
-            status: parsed
-                .status
-                .map(|base| Box::new(whole_status(base, &object.data["status"]))),
+            status: parsed.status.map(Box::new),
         })
     }
 
@@ -111,46 +103,13 @@ impl Snapshot {
     }
 
     /// Returns the stored status.
-    pub(crate) fn status(&self) -> Option<&MetricAutoscalerStatus> {
-        self.status.as_ref().map(|status| &status.base)
+    pub(crate) fn status(&self) -> Option<&Status> {
+        self.status.as_deref()
     }
 
     /// Removes and returns the stored status. A worker keeps its own copy, so its snapshot needs none.
-    pub(crate) fn take_status(&mut self) -> v1beta1::Status {
+    pub(crate) fn take_status(&mut self) -> Status {
         *self.status.take().unwrap_or_default()
-    }
-}
-
-/// Adds the fields that the lenient parser does not return. Each is parsed alone, so that a malformed one costs no other.
-fn whole_status(base: MetricAutoscalerStatus, stored: &Value) -> v1beta1::Status {
-    let mut status = v1beta1::Status::from(base);
-    status.effective_mode = serde_json::from_value(stored["effectiveMode"].clone()).ok();
-    status.operator_lease = stored["operatorLease"].as_str().map(str::to_owned);
-    status.queries_with_series = stored["queriesWithSeries"].as_str().map(str::to_owned);
-    status.readiness_loss = stored["readinessLoss"].as_str().map(str::to_owned);
-    status.rebalance = serde_json::from_value(stored["rebalance"].clone()).ok();
-    status.replicas_reset = serde_json::from_value(stored["replicasReset"].clone()).ok();
-    status
-}
-
-/// Returns the API version in which the operator writes to this autoscaler. It matches the version that the user
-/// writes.
-///
-/// Server-side apply converts an object to the version of each field manager, including the operator. If the operator
-/// has written `v1beta1` and the CRD is rolled back to an older release, every later apply fails. If it has written
-/// `v1alpha1`, applies fail as soon as a metric has no name.
-fn version(object: &DynamicObject) -> &'static str {
-    let others = object
-        .managed_fields()
-        .iter()
-        .filter(|entry| entry.manager.as_deref() != Some(FIELD_MANAGER));
-    let mut versions = others.filter_map(|entry| entry.api_version.as_deref());
-    let metrics = object.data["spec"]["metrics"].as_array();
-    let lacks_a_name = metrics.into_iter().flatten().any(|metric| metric["name"].is_null());
-    if lacks_a_name || versions.any(|version| version.ends_with(v1beta1::VERSION)) {
-        v1beta1::VERSION
-    } else {
-        VERSION
     }
 }
 
@@ -168,7 +127,7 @@ pub(crate) struct CachedSpec {
 
 impl CachedSpec {
     /// Creates the cached form. `written` is the JSON that `parsed` was parsed from.
-    fn new(parsed: v1beta1::Spec, written: &Value) -> Self {
+    fn new(parsed: Spec, written: &Value) -> Self {
         Self {
             scale_target_ref: parsed.scale_target_ref,
             mode: parsed.mode,
@@ -180,7 +139,7 @@ impl CachedSpec {
     }
 
     /// Parses and returns the full spec.
-    pub(crate) fn whole(&self) -> Result<v1beta1::Spec, SpecError> {
+    pub(crate) fn whole(&self) -> Result<Spec, SpecError> {
         let written: Value =
             serde_json::from_str(&self.text).map_err(|error| SpecError::new("spec", error.to_string()))?;
         let object = DynamicObject {
@@ -188,6 +147,6 @@ impl CachedSpec {
             metadata: ObjectMeta::default(),
             data: json!({"spec": written}),
         };
-        v1beta1::Spec::parse(&object).spec
+        Spec::parse(&object).spec
     }
 }

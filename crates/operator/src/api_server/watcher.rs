@@ -161,19 +161,19 @@ fn backoff(failures: u32, url: &str) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use autoscaler_api::MetricAutoscaler;
+    use autoscaler_api::Autoscaler;
     use serde_json::json;
 
     use super::*;
     use crate::api_server::resources;
     use crate::api_server::scripted::{ScriptedServer, Watch};
 
-    const PATH: &str = "/apis/metricautoscaler.dev/v1alpha1/metricautoscalers";
+    const PATH: &str = "/apis/metricautoscaler.dev/v1beta1/metricautoscalers";
 
     fn server() -> ScriptedServer {
         let server = ScriptedServer::default();
         let object = json!({
-            "apiVersion": "metricautoscaler.dev/v1alpha1", "kind": "MetricAutoscaler",
+            "apiVersion": "metricautoscaler.dev/v1beta1", "kind": "MetricAutoscaler",
             "metadata": {"name": "web", "namespace": "default", "uid": "u-1", "resourceVersion": "7"},
         });
         server.serve_list(PATH, &[object]);
@@ -236,7 +236,7 @@ mod tests {
 
     fn watcher_of(client: &kube::Client) -> ResilientWatcher {
         let api = resources::autoscalers(client, None);
-        ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default())
+        ResilientWatcher::new(&ApiResource::erase::<Autoscaler>(&()), api, Config::default())
     }
 
     /// Returns a watcher of a list with ten pages. The body of each page arrives `delay` after its headers.

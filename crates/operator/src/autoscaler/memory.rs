@@ -1,6 +1,6 @@
 //! The state that an autoscaler keeps between evaluations.
 
-use autoscaler_api::{MetricStatus, v1beta1};
+use autoscaler_api::{MetricStatus, Status};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::history::{Readiness, ReadinessLoss, Stored};
 use autoscaler_core::reading::ReadingClass;
@@ -59,8 +59,7 @@ pub(crate) enum ReadySource {
 
 impl Memory {
     /// Restores the state from a status. `is_lost` means that a status exists but cannot be parsed.
-    pub(super) fn resume(whole: &v1beta1::Status, is_lost: bool, when: Resumption) -> Self {
-        let status = &whole.base;
+    pub(super) fn resume(status: &Status, is_lost: bool, when: Resumption) -> Self {
         let stored = match &status.history {
             _ if is_lost => Stored::Lost,
             Some(text) => Stored::Memory {
@@ -85,9 +84,10 @@ impl Memory {
         let cap_until = status.replica_cap_until.as_ref().map(|until| until.0);
         let mut evaluation = autoscaler_evaluation::Memory::default();
         evaluation.cap = status.replica_cap.map(|cap| Cap::from_stored(cap.into(), cap_until));
-        evaluation.queries_with_series = whole.digests_with_series();
+        let digests = status.queries_with_series.as_deref().unwrap_or_default();
+        evaluation.queries_with_series = digests.split_whitespace().map(str::to_owned).collect();
         Self {
-            readiness_loss: history.resume_readiness_loss(whole.readiness_loss.as_deref(), not_ready_since, when.now),
+            readiness_loss: history.resume_readiness_loss(status.readiness_loss.as_deref(), not_ready_since, when.now),
             history,
             evaluation,
             target_uid: status.target_uid.clone(),

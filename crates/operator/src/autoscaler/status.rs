@@ -3,9 +3,8 @@
 use std::io::Read;
 use std::time::Duration;
 
-use autoscaler_api::conditions::Status;
-use autoscaler_api::v1beta1::{self, RebalanceStatus, ReplicasReset};
-use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_api::Status;
+use autoscaler_api::conditions::ConditionStatus;
 use autoscaler_core::Backoff;
 use flate2::Compression;
 use flate2::bufread::{DeflateDecoder, DeflateEncoder};
@@ -31,23 +30,13 @@ pub(crate) struct StoredStatus {
     accepted: PackedStatus,
     /// The object's resourceVersion, for the next write.
     pub resource_version: String,
-    /// The value of `status.readinessLoss`, which every write adds to the status.
-    pub readiness_loss: Option<String>,
-    /// The digests of `status.queriesWithSeries`, which every write adds to the status.
-    pub queries_with_series: Vec<String>,
-    /// The value of `status.effectiveMode`, which every write adds to the status.
-    pub mode: Option<Mode>,
-    /// The value of `status.rebalance`, which every write adds to the status.
-    pub rebalance: Option<Box<RebalanceStatus>>,
-    /// The value of `status.replicasReset`, which every write adds to the status.
-    pub replicas_reset: Option<Box<ReplicasReset>>,
     /// A new generation that has caused a scale write, and the time at which `observedGeneration` will report it.
     pub delayed_generation: Option<(i64, BootTime)>,
     /// The start of the grace period in which a bad reading is neither reported nor stored in the history (R29).
     pub withheld_since: Option<Timestamp>,
     /// Whether the API server reported the autoscaler as not found. The worker does nothing until the watch catches up.
     pub is_gone: bool,
-    /// A status that was rejected because the installed CRD lacks some of its fields.
+    /// A status that was rejected because the installed CRD lacks a field that scaling needs.
     pub outdated_crd: Option<Box<OutdatedCrd>>,
     /// The conditions last reported in the log and in events, if they differ from the accepted ones.
     reported: Option<ConditionStates>,
@@ -58,7 +47,7 @@ pub(crate) struct StoredStatus {
     unconfirmed: Vec<StoredState>,
     /// The causes of failed writes that were logged since the API server last accepted a whole status.
     logged: Vec<String>,
-    owed: bool,
+    is_write_pending: bool,
     refusals: u32,
     not_before: BootTime,
 }
@@ -69,14 +58,14 @@ pub(crate) struct StoredStatus {
 struct PackedStatus(Box<[u8]>);
 
 impl PackedStatus {
-    fn new(status: &MetricAutoscalerStatus) -> Self {
+    fn new(status: &Status) -> Self {
         let json = serde_json::to_vec(status).expect("a status can be serialized");
         let bytes = read_all(DeflateEncoder::new(json.as_slice(), Compression::default()));
         // Copy the bytes, because shrinking their buffer would fragment the heap.
         Self(bytes.as_slice().into())
     }
 
-    fn unpack(&self) -> MetricAutoscalerStatus {
+    fn unpack(&self) -> Status {
         serde_json::from_slice(&read_all(DeflateDecoder::new(&*self.0))).expect("a serialized status can be parsed")
     }
 }
@@ -119,7 +108,7 @@ struct StoredState {
 }
 
 impl StoredState {
-    fn from_status(status: &MetricAutoscalerStatus) -> Self {
+    fn from_status(status: &Status) -> Self {
         Self {
             history: status.history.clone(),
             record: status.operation.as_ref().map(|operation| operation.record.clone()),
@@ -150,54 +139,37 @@ pub(crate) enum WriteFailure {
 }
 
 impl StoredStatus {
-    /// Starts from a status that the API server holds. `owed` means that a write is already pending.
-    pub(crate) fn new(status: &v1beta1::Status, resource_version: String, owed: bool) -> Self {
+    /// Starts from a status that the API server holds.
+    pub(crate) fn new(status: &Status, resource_version: String, is_write_pending: bool) -> Self {
         Self {
-            readiness_loss: status.readiness_loss.clone(),
-            queries_with_series: status.digests_with_series(),
-            mode: status.effective_mode,
-            rebalance: status.rebalance.clone().map(Box::new),
-            replicas_reset: status.replicas_reset.clone().map(Box::new),
             delayed_generation: None,
             withheld_since: None,
             reported: None,
-            accepted: PackedStatus::new(&status.base),
+            accepted: PackedStatus::new(status),
             is_gone: false,
             outdated_crd: None,
             unaccepted: None,
             resource_version,
             unconfirmed: Vec::new(),
             logged: Vec::new(),
-            owed,
+            is_write_pending,
             refusals: 0,
             not_before: BootTime::default(),
         }
     }
 
-    /// Returns `base` with the fields that every write adds. They are kept apart, because they change while a status
-    /// is pending, and a write to an outdated CRD leaves them out.
-    pub(crate) fn whole(&self, base: &MetricAutoscalerStatus) -> v1beta1::Status {
-        let mut whole = v1beta1::Status::from(base.clone());
-        whole.readiness_loss.clone_from(&self.readiness_loss);
-        whole.queries_with_series = (!self.queries_with_series.is_empty()).then(|| self.queries_with_series.join(" "));
-        whole.effective_mode = self.mode;
-        whole.rebalance = self.rebalance.as_deref().cloned();
-        whole.replicas_reset = self.replicas_reset.as_deref().cloned();
-        whole
-    }
-
     /// Returns the status that the API server last accepted.
-    pub(crate) fn accepted(&self) -> MetricAutoscalerStatus {
+    pub(crate) fn accepted(&self) -> Status {
         self.accepted.unpack()
     }
 
     /// Returns the status that the API server has not accepted yet, if there is one.
-    pub(crate) fn unaccepted(&self) -> Option<MetricAutoscalerStatus> {
+    pub(crate) fn unaccepted(&self) -> Option<Status> {
         self.unaccepted.as_ref().map(PackedStatus::unpack)
     }
 
     /// Returns the newest status, accepted or not. The next status is built from it.
-    pub(crate) fn newest(&self) -> MetricAutoscalerStatus {
+    pub(crate) fn newest(&self) -> Status {
         self.unaccepted().unwrap_or_else(|| self.accepted())
     }
 
@@ -227,22 +199,22 @@ impl StoredStatus {
 
     /// Returns whether no write is pending.
     pub(crate) fn is_flushed(&self) -> bool {
-        !self.owed
+        !self.is_write_pending
     }
 
     /// Returns whether a write is pending and its backoff has ended.
     pub(crate) fn is_due(&self, now: BootTime) -> bool {
-        self.owed && now >= self.not_before
+        self.is_write_pending && now >= self.not_before
     }
 
     /// Marks the autoscaler as deleted, and drops the pending write.
     pub(crate) fn mark_gone(&mut self) {
-        (self.is_gone, self.owed, self.unaccepted) = (true, false, None);
+        (self.is_gone, self.is_write_pending, self.unaccepted) = (true, false, None);
     }
 
     /// Returns whether the history and the operation in `found` match a status that this leader wrote, or may have
     /// written. For a status without a history, only the operation is compared.
-    pub(crate) fn is_ours(&self, found: Option<&MetricAutoscalerStatus>) -> bool {
+    pub(crate) fn is_ours(&self, found: Option<&Status>) -> bool {
         let found = found.map(StoredState::from_status);
         let stored = StoredState::from_status(&self.accepted());
         match &found {
@@ -258,7 +230,7 @@ impl StoredStatus {
     }
 
     /// Records that the API server holds a status from another writer.
-    pub(crate) fn overwritten_by(&mut self, found: Option<&MetricAutoscalerStatus>) -> StatusWrite {
+    pub(crate) fn overwritten_by(&mut self, found: Option<&Status>) -> StatusWrite {
         let before = self.accepted();
         self.accepted = PackedStatus::new(&found.cloned().unwrap_or_default());
         self.reported.get_or_insert(ConditionStates::new(&before.conditions));
@@ -266,7 +238,7 @@ impl StoredStatus {
     }
 
     /// Records that the API server accepted `status`.
-    pub(crate) fn accept(&mut self, status: &MetricAutoscalerStatus, resource_version: String) {
+    pub(crate) fn accept(&mut self, status: &Status, resource_version: String) {
         let reported = self
             .reported
             .take()
@@ -277,31 +249,25 @@ impl StoredStatus {
         self.is_gone = false;
         self.unaccepted = None;
         self.unconfirmed = Vec::new();
-        self.owed = false;
+        self.is_write_pending = false;
         self.refusals = 0;
         self.not_before = BootTime::default();
     }
 
     /// Keeps `status` as the pending write. The next status is built from it.
-    pub(crate) fn keep(&mut self, status: &MetricAutoscalerStatus) {
-        self.owed = true;
+    pub(crate) fn keep(&mut self, status: &Status) {
+        self.is_write_pending = true;
         self.unaccepted = Some(PackedStatus::new(status));
     }
 
     /// Marks a status write as pending.
     pub(crate) fn mark_pending(&mut self) {
-        self.owed = true;
+        self.is_write_pending = true;
     }
 
     /// Records a failed status write. A rejected write is retried with exponential backoff: each delay is about as long
     /// as the rejections have lasted so far. Any other failed write is retried at the next evaluation.
-    pub(crate) fn record_failure(
-        &mut self,
-        setback: WriteFailure,
-        status: &MetricAutoscalerStatus,
-        interval: Duration,
-        now: BootTime,
-    ) {
+    pub(crate) fn record_failure(&mut self, setback: WriteFailure, status: &Status, interval: Duration, now: BootTime) {
         self.keep(status);
         match setback {
             WriteFailure::Missed => {}
@@ -323,7 +289,7 @@ impl StoredStatus {
 }
 
 /// Status, reason and message of one condition.
-pub(crate) type Finding = (Status, &'static str, String);
+pub(crate) type Finding = (ConditionStatus, &'static str, String);
 
 #[cfg(test)]
 mod tests {
@@ -338,11 +304,11 @@ mod tests {
     }
 
     fn stored() -> StoredStatus {
-        let status = MetricAutoscalerStatus {
+        let status = Status {
             history: Some("accepted".to_owned()),
-            ..MetricAutoscalerStatus::default()
+            ..Status::default()
         };
-        StoredStatus::new(&status.into(), "1".to_owned(), false)
+        StoredStatus::new(&status, "1".to_owned(), false)
     }
 
     #[test]
@@ -350,9 +316,9 @@ mod tests {
         for setback in [WriteFailure::Missed, WriteFailure::OutcomeUnknown] {
             let mut stored = stored();
             assert!(!stored.is_due(at(1)));
-            stored.record_failure(setback, &MetricAutoscalerStatus::default(), INTERVAL, at(1));
+            stored.record_failure(setback, &Status::default(), INTERVAL, at(1));
             assert!(stored.is_due(at(1)) && !stored.is_flushed(), "{setback:?}");
-            stored.accept(&MetricAutoscalerStatus::default(), "2".to_owned());
+            stored.accept(&Status::default(), "2".to_owned());
             assert!(!stored.is_due(at(2)) && stored.is_flushed(), "{setback:?}");
         }
     }
@@ -366,29 +332,24 @@ mod tests {
             stored.mark_pending();
             if stored.is_due(at(now)) {
                 attempts.push(now);
-                stored.record_failure(
-                    WriteFailure::Refused,
-                    &MetricAutoscalerStatus::default(),
-                    INTERVAL,
-                    at(now),
-                );
+                stored.record_failure(WriteFailure::Refused, &Status::default(), INTERVAL, at(now));
             }
         }
         assert_eq!(attempts, [0, 15, 45, 105, 225, 465, 765, 1_065, 1_365]);
-        stored.accept(&MetricAutoscalerStatus::default(), "2".to_owned());
+        stored.accept(&Status::default(), "2".to_owned());
         stored.mark_pending();
         assert!(stored.is_due(at(1_366)));
     }
 
-    fn with(history: &str, record: Option<&str>) -> MetricAutoscalerStatus {
+    fn with(history: &str, record: Option<&str>) -> Status {
         let operation = record.map(|record| OperationStatus {
             record: record.to_owned(),
             ..OperationStatus::default()
         });
-        MetricAutoscalerStatus {
+        Status {
             history: Some(history.to_owned()),
             operation,
-            ..MetricAutoscalerStatus::default()
+            ..Status::default()
         }
     }
 
@@ -425,7 +386,7 @@ mod tests {
 
     #[test]
     fn m15_operation_changed_or_removed_by_another_writer_is_detected() {
-        let mut stored = StoredStatus::new(&with("same", Some("gating")).into(), "1".to_owned(), false);
+        let mut stored = StoredStatus::new(&with("same", Some("gating")), "1".to_owned(), false);
         assert!(stored.is_ours(Some(&with("same", Some("gating")))));
         assert!(!stored.is_ours(Some(&with("same", Some("draining")))));
         assert!(!stored.is_ours(Some(&with("same", None))) && !stored.is_ours(None));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_core::removal::{Candidate, Delay, MARK, Removal, RemovalInput};
 use autoscaler_core::{Decision, Policy};
 use jiff::{SignedDuration, Timestamp};
@@ -77,7 +77,7 @@ pub(crate) enum MarkChange {
 
 impl BusyPodsState {
     /// Restores the wait, if the status has one.
-    pub(crate) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Option<Self> {
+    pub(crate) fn from_status(status: &Status, now: Timestamp) -> Option<Self> {
         Some(Self {
             waiting_since: Some(status.scale_down_waiting_since.as_ref()?.0),
             last_delayed: now,

@@ -1,6 +1,6 @@
 //! Reports the state of `spec.busyPods` in the status and in events (R34).
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_api::conditions::reason;
 use autoscaler_core::{Seconds, explain};
@@ -14,12 +14,7 @@ use crate::busy_pods::state::BusyPodsState;
 use crate::evaluate::decided::Decided;
 
 /// Sets the field that the next leader needs, and the condition.
-pub(crate) fn set_busy_pods(
-    status: &mut MetricAutoscalerStatus,
-    autoscaler: &Autoscaler,
-    acted: &Acted,
-    now: Timestamp,
-) {
+pub(crate) fn set_busy_pods(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let busy_pods = autoscaler.busy_pods.as_deref();
     let waiting_since = busy_pods.and_then(|it| it.waiting_since);
     status.scale_down_waiting_since = waiting_since.map(|at| Time(explain::whole_seconds(at)));

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use autoscaler_api::{MetricAutoscaler, Mode};
+use autoscaler_api::Mode;
 use autoscaler_core::Continuity;
 use kube::core::{ApiResource, DynamicObject};
 use kube_runtime::watcher::{Config, Event};
@@ -64,7 +64,11 @@ impl Supervisor {
     pub(crate) async fn run(mut self) -> bool {
         let namespace = self.context.settings.namespace.as_deref();
         let api = resources::autoscalers(&self.context.client, namespace);
-        let mut events = ResilientWatcher::new(&ApiResource::erase::<MetricAutoscaler>(&()), api, Config::default());
+        let mut events = ResilientWatcher::new(
+            &ApiResource::erase::<autoscaler_api::Autoscaler>(&()),
+            api,
+            Config::default(),
+        );
         let stop = self.stop.clone();
         loop {
             tokio::select! {

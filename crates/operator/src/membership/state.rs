@@ -13,7 +13,7 @@ mod report;
 
 use std::time::Duration;
 
-use autoscaler_api::{MetricAutoscalerStatus, ScaleTargetRef};
+use autoscaler_api::{RebalanceStatus, ScaleTargetRef, Status};
 use autoscaler_core::membership::World;
 use autoscaler_core::{Replicas, Seconds};
 use autoscaler_member_client::Pod;
@@ -61,6 +61,8 @@ pub(crate) struct MembershipState {
     current: CurrentOperation,
     /// The state between operations, which is stored in `status.membership`.
     past: PastOperations,
+    /// The times of past rebalances, which are stored in `status.rebalance`.
+    pub rebalances: Option<Box<RebalanceStatus>>,
     execution: Execution,
     evaluation: LastEvaluation,
     pods: KnownPods,
@@ -114,11 +116,12 @@ pub(crate) struct LastCheck {
 /// Transitions when a leader starts, or finds that the status or the clock has changed.
 impl MembershipState {
     /// Restores the state from a stored status.
-    pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Self {
+    pub(crate) fn from_status(status: &Status) -> Self {
         let operation = status.operation.as_ref();
         Self {
             current: CurrentOperation::from_status(operation),
             past: PastOperations::from_status(status.membership.as_ref()),
+            rebalances: status.rebalance.clone().map(Box::new),
             execution: Execution::from_status(operation),
             evaluation: LastEvaluation::default(),
             pods: KnownPods {
@@ -151,7 +154,7 @@ impl MembershipState {
 
     /// Handles a status that another writer has stored. If an operation is in memory, it is kept, unless a newer leader
     /// has continued it (M15). If none is in memory, the stored operation is adopted.
-    pub(crate) fn merge_foreign_status(&mut self, present: &MetricAutoscalerStatus) {
+    pub(crate) fn merge_foreign_status(&mut self, present: &Status) {
         let other = CurrentOperation::from_status(present.operation.as_ref());
         let is_newer = match (&self.current, &other) {
             (CurrentOperation::Operation(ours), CurrentOperation::Operation(theirs)) => theirs.epoch > ours.epoch,
@@ -185,7 +188,7 @@ impl MembershipState {
     pub(crate) fn reset(&mut self) {
         *self = Self {
             has_finalizer: self.has_finalizer,
-            ..Self::from_status(&MetricAutoscalerStatus::default())
+            ..Self::from_status(&Status::default())
         };
     }
 }

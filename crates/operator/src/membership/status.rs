@@ -4,7 +4,7 @@
 use autoscaler_api::conditions::feature::{self, FeatureCondition};
 use autoscaler_api::conditions::{ConditionType, reason};
 use autoscaler_api::status::Summary;
-use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_api::{Mode, Status};
 use autoscaler_core::membership::{Operation, Work};
 use autoscaler_core::{Reading, explain};
 use jiff::Timestamp;
@@ -21,7 +21,7 @@ const CONDITIONS: [ConditionType; 2] = [ConditionType::MembershipHealthy, Condit
 const LEAVING: &str = "a member is leaving";
 
 /// Sets the fields and the conditions of membership. Removes its two conditions if there is no report.
-pub(crate) fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, now: Timestamp) {
+pub(crate) fn set_membership(status: &mut Status, autoscaler: &Autoscaler, now: Timestamp) {
     let Autoscaler {
         membership, snapshot, ..
     } = autoscaler;
@@ -40,10 +40,11 @@ pub(crate) fn set_membership(status: &mut MetricAutoscalerStatus, autoscaler: &A
     );
     status.operation = membership.operation_status();
     status.membership = membership.past().status();
+    status.rebalance = membership.rebalances.as_deref().cloned();
 }
 
 /// Describes the operation or the rebalance in progress or, without one, why a desired change has not begun.
-pub(crate) fn describe_members(status: &MetricAutoscalerStatus, is_blocked: bool) -> Option<&str> {
+pub(crate) fn describe_members(status: &Status, is_blocked: bool) -> Option<&str> {
     if let Some(doing) = status.operation.as_ref().and_then(|operation| operation.doing.as_ref()) {
         return Some(doing);
     }

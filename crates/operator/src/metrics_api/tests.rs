@@ -2,7 +2,7 @@
 
 mod requests;
 
-use autoscaler_api::v1beta1::Metric;
+use autoscaler_api::Metric;
 use autoscaler_core::Evidence;
 use autoscaler_evaluation::spec::Resource;
 use rstest::rstest;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::reason;
 use jiff::Timestamp;
 use tokio::time::Instant;
@@ -89,8 +89,8 @@ async fn send_events(context: &Context, autoscaler: &mut Autoscaler) {
 pub(super) fn keep_status(
     context: &Context,
     stored: &mut StoredStatus,
-    accepted: &MetricAutoscalerStatus,
-    next: &MetricAutoscalerStatus,
+    accepted: &Status,
+    next: &Status,
     now: Timestamp,
 ) {
     let old = refresh_before(now, context.guard.queue().longest_wait());
@@ -101,16 +101,11 @@ pub(super) fn keep_status(
 
 /// Returns whether `next` is worth a write. During the grace period before a bad reading is reported (R29), changes to
 /// the history do not count.
-fn is_worth_delivering(
-    stored: &StoredStatus,
-    accepted: &MetricAutoscalerStatus,
-    next: &MetricAutoscalerStatus,
-    old: Timestamp,
-) -> bool {
+fn is_worth_delivering(stored: &StoredStatus, accepted: &Status, next: &Status, old: Timestamp) -> bool {
     if stored.withheld_since.is_none() {
         return is_worth_writing(accepted, next, old);
     }
-    let with_old_history = MetricAutoscalerStatus {
+    let with_old_history = Status {
         history: accepted.history.clone(),
         idle_since: accepted.idle_since.clone(),
         ..next.clone()
@@ -150,7 +145,7 @@ async fn write(context: &Context, autoscaler: &mut Autoscaler) -> Option<Unrepor
 }
 
 /// Writes the status, and returns whether the API server accepted it.
-pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &MetricAutoscalerStatus) -> bool {
+pub(crate) async fn send(context: &Context, autoscaler: &mut Autoscaler, next: &Status) -> bool {
     let written = status_store::send(context, &autoscaler.snapshot, &mut autoscaler.status, next).await;
     autoscaler.note_write(written)
 }
@@ -165,8 +160,15 @@ async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now
         .unwrap_or_default();
     let acted = Acted::Blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
     let accepted = autoscaler.status.accepted();
-    let explained = MetricAutoscalerStatus {
-        conditions: status::after(autoscaler, &autoscaler.status.newest(), &acted, now).conditions,
+    let explained = Status {
+        conditions: status::after(
+            autoscaler,
+            &autoscaler.status.newest(),
+            &acted,
+            accepted.effective_mode,
+            now,
+        )
+        .conditions,
         ..accepted.clone()
     };
     let changes = unreported_changes(&mut autoscaler.status, &accepted, &explained);

@@ -9,7 +9,7 @@ pub(super) mod resets;
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::{clip, reason};
 use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_TARGETS, Summary};
-use autoscaler_api::{MetricAutoscalerStatus, MetricStatus};
+use autoscaler_api::{MetricStatus, Status};
 use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
 use autoscaler_core::queue::{self, QueuePart};
@@ -31,13 +31,14 @@ use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
 pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC, set_conditions};
 
-/// Builds the status after an evaluation. `stored` is the newest status before it.
+/// Builds the status after an evaluation. `stored` is the newest status before it, and `mode` the effective mode.
 pub(crate) fn after(
     autoscaler: &Autoscaler,
-    stored: &MetricAutoscalerStatus,
+    stored: &Status,
     acted: &Acted,
+    mode: Option<Mode>,
     now: Timestamp,
-) -> MetricAutoscalerStatus {
+) -> Status {
     let (mut status, mut summary) = match acted {
         Acted::Blocked(blocked) => (
             blocked_status(stored, blocked),
@@ -56,6 +57,14 @@ pub(crate) fn after(
         correct_for_members(&mut status.conditions, &mut summary, &autoscaler.membership, decided);
     }
     add_members(&mut status, Some(summary), autoscaler, now);
+    status.effective_mode = mode;
+    let memory = &autoscaler.memory;
+    let is_same_target = stored.target_uid == memory.target_uid;
+    status.replicas_reset = if is_same_target {
+        stored.replicas_reset.clone()
+    } else {
+        None
+    };
     resets::update(&mut status, autoscaler, acted, now);
     status.observed_generation = match autoscaler.status.delayed_generation {
         // Flux would call a status without this field current. -1 is the CRD's default.
@@ -63,13 +72,16 @@ pub(crate) fn after(
         None => Some(autoscaler.snapshot.generation),
     };
     status.observed_at = Some(time(now));
-    remember(&mut status, &autoscaler.memory);
-    status.target_uid.clone_from(&autoscaler.memory.target_uid);
+    remember(&mut status, memory);
+    status.readiness_loss = memory.readiness_loss.encode();
+    let with_series = &memory.evaluation.queries_with_series;
+    status.queries_with_series = (!with_series.is_empty()).then(|| with_series.join(" "));
+    status.target_uid.clone_from(&memory.target_uid);
     status
 }
 
 /// Builds the status after a membership check between two evaluations. Updates only membership and history fields.
-pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) -> MetricAutoscalerStatus {
+pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) -> Status {
     let mut status = autoscaler.status.newest();
     let summary = status.summary.as_deref().map(Summary::parse);
     add_members(&mut status, summary, autoscaler, now);
@@ -78,7 +90,7 @@ pub(crate) fn after_membership_check(autoscaler: &Autoscaler, now: Timestamp) ->
 }
 
 /// Copies the state that the next leader needs into the status.
-fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
+fn remember(status: &mut Status, memory: &Memory) {
     let history = &memory.history;
     status.history = Some(history.encode());
     // A scale write that got no response may still have removed the last replica.
@@ -94,7 +106,7 @@ fn remember(status: &mut MetricAutoscalerStatus, memory: &Memory) {
 }
 
 /// Adds the result of the last membership check to the status, and renders the summary.
-fn add_members(status: &mut MetricAutoscalerStatus, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
+fn add_members(status: &mut Status, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
     set_membership(status, autoscaler, now);
     if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {
         status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
@@ -107,15 +119,10 @@ fn add_members(status: &mut MetricAutoscalerStatus, summary: Option<Summary>, au
     }
 }
 
-fn decided_status(
-    memory: &Memory,
-    stored: &MetricAutoscalerStatus,
-    decided: &Decided,
-    effect: &Effect,
-) -> MetricAutoscalerStatus {
+fn decided_status(memory: &Memory, stored: &Status, decided: &Decided, effect: &Effect) -> Status {
     let decision = &decided.decision;
     let scaled = matches!(effect, Effect::Scaled { .. }) || memory.confirmed.is_some();
-    MetricAutoscalerStatus {
+    Status {
         conditions: stored.conditions.clone(),
         current_metrics: decision.metrics().map(|step| metric(decided, step)).collect(),
         current_replicas: Some(decision.current.as_i32()),
@@ -133,14 +140,14 @@ fn decided_status(
             .and_then(|short| short.lasting(decision.at))
             .map(time),
         targets: Some(clip(explain::targets(decision), MAX_TARGETS)),
-        ..MetricAutoscalerStatus::default()
+        ..Status::default()
     }
 }
 
 /// Builds the status when no decision is possible. Keeps past decisions, and clears the metrics. A paused autoscaler
 /// does not read its target, so its replica count is cleared too.
-fn blocked_status(stored: &MetricAutoscalerStatus, blocked: &Blocked) -> MetricAutoscalerStatus {
-    let mut status = MetricAutoscalerStatus {
+fn blocked_status(stored: &Status, blocked: &Blocked) -> Status {
+    let mut status = Status {
         current_metrics: Vec::new(),
         desired_replicas: None,
         next_change_time: None,
@@ -296,7 +303,7 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
 }
 
 /// Returns `status.decisions`: one line for each of the most recent replica changes.
-fn decisions(memory: &Memory, stored: &MetricAutoscalerStatus, decided: &Decided, effect: &Effect) -> Vec<String> {
+fn decisions(memory: &Memory, stored: &Status, decided: &Decided, effect: &Effect) -> Vec<String> {
     let mut lines = stored.decisions.clone();
     let decision = &decided.decision;
     if let Some(foreign) = decision.trail.foreign_change {

@@ -1,4 +1,3 @@
-use autoscaler_api::{MetricAutoscalerStatus, VERSION};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use rstest::rstest;
 use serde_json::Value;
@@ -28,7 +27,7 @@ async fn autoscaler_counts_as_deleted_only_if_not_found_or_recreated(
     #[case] gone: bool,
 ) {
     let server = ScriptedServer::default();
-    let path = "/apis/metricautoscaler.dev/v1alpha1/namespaces/default/metricautoscalers/web";
+    let path = "/apis/metricautoscaler.dev/v1beta1/namespaces/default/metricautoscalers/web";
     match found {
         Ok(uid) => server.serve(path, json!(object(uid))),
         Err(code) => server.refuse(path, code),
@@ -39,17 +38,17 @@ async fn autoscaler_counts_as_deleted_only_if_not_found_or_recreated(
     assert_eq!(server.request_count(&format!("get {path}")), 1);
 }
 
-fn status(history: &str, desired: i32) -> MetricAutoscalerStatus {
-    MetricAutoscalerStatus {
+fn status(history: &str, desired: i32) -> Status {
+    Status {
         history: Some(history.to_owned()),
         desired_replicas: Some(desired),
         current_replicas: Some(3),
-        ..MetricAutoscalerStatus::default()
+        ..Status::default()
     }
 }
 
 /// Returns the status as the operator writes it before its first evaluation.
-fn written(status: &MetricAutoscalerStatus) -> Value {
+fn written(status: &Status) -> Value {
     let mut written = json!(status);
     written["operatorLease"] = json!("metric-autoscaler/metric-autoscaler");
     written

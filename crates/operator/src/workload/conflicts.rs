@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::autoscaler::split_api_version;
+use autoscaler_api::split_api_version;
 use autoscaler_api::{GROUP, KIND, ScaleTargetRef, VERSION};
 use autoscaler_core::Bounds;
 use jiff::Timestamp;

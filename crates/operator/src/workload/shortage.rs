@@ -6,7 +6,7 @@ mod lookup;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::clip;
 use autoscaler_api::status::{CAUSE_SEPARATOR, Summary};
 use autoscaler_core::{Replicas, explain};
@@ -59,7 +59,7 @@ pub(crate) struct Subject<'a> {
 impl Shortage {
     /// Restores a shortage from the status. It keeps the cause in the summary until the next lookup, so that a new
     /// leader does not rewrite every status twice.
-    pub(crate) fn from_status(status: &MetricAutoscalerStatus) -> Option<Self> {
+    pub(crate) fn from_status(status: &Status) -> Option<Self> {
         let since = status.not_ready_since.as_ref()?.0;
         let summary = Summary::parse(status.summary.as_deref().unwrap_or_default());
         Some(Self {

@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
-use autoscaler_api::{MetricAutoscaler, MetricAutoscalerStatus};
+use autoscaler_api::{Autoscaler, Status};
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::wait::eventually;
 use k8s_openapi::api::core::v1::Event;
@@ -130,7 +130,7 @@ impl SteadyWorkload {
         let metadata = json!({"name": name, "namespace": self.env.namespace});
         let group = format!("{}/{}", autoscaler_api::GROUP, autoscaler_api::VERSION);
         let object = json!({"apiVersion": group, "kind": autoscaler_api::KIND, "metadata": metadata, "spec": spec});
-        let object: MetricAutoscaler = serde_json::from_value(object).unwrap();
+        let object: Autoscaler = serde_json::from_value(object).unwrap();
         self.env
             .autoscalers()
             .create(&PostParams::default(), &object)
@@ -276,7 +276,7 @@ impl SteadyWorkload {
     }
 
     /// Returns the autoscaler's current status.
-    pub(super) async fn status(&self) -> MetricAutoscalerStatus {
+    pub(super) async fn status(&self) -> Status {
         self.env.status(self.name).await
     }
 }

@@ -177,7 +177,7 @@ async fn pasting_the_defaults_of_an_hpa_does_not_change_the_behavior() {
     assert_eq!(printed["scaleUp"]["tolerance"], "50m", "{printed}");
 
     let policy_of = |stored: Value| {
-        let spec: autoscaler_api::v1beta1::Spec = serde_json::from_value(stored["spec"].clone()).unwrap();
+        let spec: autoscaler_api::Spec = serde_json::from_value(stored["spec"].clone()).unwrap();
         spec.policy(|_| autoscaler_core::Seconds::new(60)).unwrap()
     };
     let pasted = policy_of(submit(&autoscaler_with("behavior", printed)).await.unwrap());

@@ -1,7 +1,7 @@
 //! Empty objects and lists, as charts render them, with server-side apply.
 
+use autoscaler_api::Spec;
 use autoscaler_api::profile::ProfileSpec;
-use autoscaler_api::v1beta1::Spec;
 use autoscaler_api::{GROUP, MembershipProfile};
 use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams};
 use rstest::rstest;
@@ -99,10 +99,6 @@ async fn bare_lists_of_metrics_and_days_get_their_defaults() {
     let spec = Spec::parse(&again).spec.unwrap();
     assert_eq!(spec.named_metrics()[0].0, "cpu");
     assert!(spec.schedules[0].days.is_empty());
-
-    let older = in_env(autoscaler_with("metrics", Value::Null), &env, "v1alpha1");
-    let error = apply(&older).await.unwrap_err();
-    assert!(error.contains("needs a metric"), "{error}");
 }
 
 #[tokio::test]

@@ -46,16 +46,8 @@ async fn minimum_equal_to_maximum_is_accepted() {
     assert_eq!(stored["spec"]["minReplicas"], 10);
 }
 
-/// `v1alpha1` never allows a `minReplicas` of 0. So this test also covers a pod metric (J29) and an update (J31).
-#[tokio::test]
-async fn j29_j31_minimum_of_zero_is_rejected() {
-    let at = "spec.minReplicas";
-    let expected = format!("{at}: Invalid value: 0: {at} in body should be greater than or equal to 1");
-    assert_eq!(rejected("minReplicas", json!(0)).await, [expected]);
-}
-
 #[rstest]
-#[case("minReplicas", -1, "greater than or equal to 1")]
+#[case("minReplicas", -1, "greater than or equal to 0")]
 #[case("maxReplicas", 3_000_000_000, "less than or equal to 2147483647")]
 #[case("intervalSeconds", 0, "greater than or equal to 1")]
 #[case("intervalSeconds", -15, "greater than or equal to 1")]
@@ -107,8 +99,6 @@ async fn fallback_equal_to_max_replicas_is_accepted() {
 #[rstest]
 #[case::target("scaleTargetRef")]
 #[case::maximum("maxReplicas")]
-#[case::metric_name("metrics.0.name")]
-#[case::metric_target("metrics.0.target")]
 #[case::query("metrics.0.prometheus.query")]
 #[tokio::test]
 async fn missing_required_field_is_rejected(#[case] path: &str) {
@@ -116,13 +106,15 @@ async fn missing_required_field_is_rejected(#[case] path: &str) {
     assert_eq!(rejected(path, Value::Null).await, [expected]);
 }
 
+#[rstest]
 #[tokio::test]
-async fn v1alpha1_without_metrics_is_rejected() {
-    let mut object = autoscaler();
-    object["spec"].as_object_mut().unwrap().remove("metrics");
-    assert_eq!(submit(&object).await.unwrap_err(), ["spec.metrics: Required value"]);
-    let with_null = rejected("metrics", Value::Null).await;
-    assert_eq!(with_null, ["spec.metrics: Required value: v1alpha1 needs a metric"]);
+async fn misspelled_field_is_rejected_in_each_version(#[values("v1alpha1", "v1beta1")] version: &str) {
+    let env = crate::test_env::TestEnv::new(&format!("misspelled-{version}")).await;
+    let queue = json!({"queue": {"waiting": "a", "running": "b", "drainSecond": 5}});
+    let manifest = env.beta("Deployment", "web", queue).replace("v1beta1", version);
+    let error = env.typed("apply -f -", &manifest).await.unwrap_err();
+    crate::test_env::assert_mentions(&error, &["unknown field", "spec.queue.drainSecond"]);
+    assert_eq!(error.contains("deprecated"), version == "v1alpha1", "{error}");
 }
 
 #[tokio::test]
@@ -274,7 +266,7 @@ async fn j15_api_version_needs_a_group_except_for_replication_controllers() {
 
 #[tokio::test]
 async fn an_autoscaler_cannot_scale_an_autoscaler() {
-    let itself = json!({"apiVersion": "metricautoscaler.dev/v1alpha1", "kind": "MetricAutoscaler", "name": "web"});
+    let itself = json!({"apiVersion": "metricautoscaler.dev/v1beta1", "kind": "MetricAutoscaler", "name": "web"});
     let expected = "spec.scaleTargetRef.apiVersion: Invalid value: ... metricautoscaler.dev";
     assert_one_error(&rejected("scaleTargetRef", itself).await, expected);
 }

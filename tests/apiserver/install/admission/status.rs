@@ -1,7 +1,7 @@
 //! Server-side apply of the status, serialized as the operator sends it (R21). The cases come from the CRD's schema, so
 //! they include new fields.
 
-use autoscaler_api::v1beta1::Status;
+use autoscaler_api::Status;
 use autoscaler_api::{GROUP, KIND};
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};

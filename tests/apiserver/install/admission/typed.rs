@@ -1,6 +1,6 @@
 //! The typed resource of `autoscaler-api` reads and writes every field that the API server stores.
 
-use autoscaler_api::v1beta1::Autoscaler;
+use autoscaler_api::Autoscaler;
 use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
 

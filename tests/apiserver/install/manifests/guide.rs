@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use acceptance::docs::{marked, spec_of};
-use autoscaler_api::v1beta1::Spec;
+use autoscaler_api::Spec;
 use autoscaler_core::Seconds;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};

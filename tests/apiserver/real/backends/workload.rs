@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
@@ -105,7 +105,7 @@ struct Observed {
     replicas: Vec<u32>,
     /// The index of the last count that an assertion has accepted.
     accepted: usize,
-    status: MetricAutoscalerStatus,
+    status: Status,
 }
 
 pub(super) struct Workload {
@@ -330,13 +330,13 @@ impl Workload {
 
     /// Waits until the metric has this reading.
     pub(super) async fn wait_reading(&self, reading: &str) {
-        let fits = |status: &MetricAutoscalerStatus| status.current_metrics.iter().any(|it| it.reading == reading);
+        let fits = |status: &Status| status.current_metrics.iter().any(|it| it.reading == reading);
         self.wait_status(&format!("the reading {reading}"), fits).await;
     }
 
     /// Waits until a condition has this reason, and its message contains the identifier `part`, which may be empty.
     pub(super) async fn wait_reason(&self, reason: &str, part: &str) {
-        let fits = |status: &MetricAutoscalerStatus| {
+        let fits = |status: &Status| {
             let mut conditions = status.conditions.iter();
             conditions.any(|condition| condition.reason == reason && condition.message.contains(part))
         };
@@ -355,12 +355,12 @@ impl Workload {
 
     /// Waits until the summary contains `part`.
     pub(super) async fn wait_summary(&self, part: &str) {
-        let fits = |status: &MetricAutoscalerStatus| status.summary.as_ref().is_some_and(|it| it.contains(part));
+        let fits = |status: &Status| status.summary.as_ref().is_some_and(|it| it.contains(part));
         self.wait_status(&format!("a summary with {part:?}"), fits).await;
     }
 
     /// Waits for a status. The replicas must not change meanwhile.
-    async fn wait_status(&self, what: &str, fits: impl Fn(&MetricAutoscalerStatus) -> bool) {
+    async fn wait_status(&self, what: &str, fits: impl Fn(&Status) -> bool) {
         self.wait(what, |observed| fits(&observed.status) || observed.changes().len() > 1)
             .await;
         self.assert_unchanged(what).await;

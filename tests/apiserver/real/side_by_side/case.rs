@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::v1beta1::Spec;
+use autoscaler_api::Spec;
 use autoscaler_core::{Policy, Seconds};
 use serde_json::{Value, json};
 

@@ -129,7 +129,7 @@ impl Pair {
     fn autoscaler(&self, env: &TestEnv) -> Value {
         let amount = if self.value { "value" } else { "averageValue" };
         json!({
-            "apiVersion": "metricautoscaler.dev/v1alpha1", "kind": "MetricAutoscaler",
+            "apiVersion": "metricautoscaler.dev/v1beta1", "kind": "MetricAutoscaler",
             "metadata": {"name": self.name, "namespace": env.namespace},
             "spec": {
                 "scaleTargetRef": target(&self.deployment("ours")), "minReplicas": 1, "maxReplicas": MAX,

@@ -1,13 +1,12 @@
 //! Which pasted HPA specs the API server accepts, which it rejects, and the migration from `v1alpha1`.
 
 use autoscaler_api::KIND;
-use autoscaler_testkit::wait::eventually;
 use kube::api::PostParams;
 use serde_json::{Value, json};
 
 use super::cpu;
 use crate::shared::definition_file;
-use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
+use crate::test_env::{TestEnv, assert_contains, assert_mentions};
 
 /// One case per line: the fields of a spec, and for an invalid spec ` => ` and a part of the expected error.
 const CASES: &str = "
@@ -86,17 +85,8 @@ async fn v1alpha1_object_can_switch_to_unnamed_metrics_with_client_or_server_sid
     ] {
         env.workload("Deployment", name, 1).await;
         let older = env.autoscaler_manifest(name, "Deployment", name, &env.default_spec(""));
-        env.typed(apply, &older).await.unwrap();
+        env.typed(apply, &older.replace("v1beta1", "v1alpha1")).await.unwrap();
         env.wait_condition(name, "Ready", "True", "ValidMetricFound").await;
-        if name == "server" {
-            // Follow the guide, and change only the API version first.
-            env.typed(apply, &older.replace("v1alpha1", "v1beta1")).await.unwrap();
-            eventually("the operator writes that version too", DEADLINE, || async {
-                let managers = json!(env.api(KIND).get(name).await.unwrap().metadata.managed_fields).to_string();
-                (!managers.contains("v1alpha1")).then_some(()).ok_or(managers)
-            })
-            .await;
-        }
         env.typed(apply, &env.beta("Deployment", name, cpu())).await.unwrap();
         let summary = env
             .wait_summary(name, "ScalingActive", "False", "SourceNotConfigured")

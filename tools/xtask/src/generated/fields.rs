@@ -34,8 +34,7 @@ pub(super) const AUTOSCALER: Page = Page {
 `metricautoscaler.dev/v1beta1`, namespaced, short name `mas`, in category `all`. The same descriptions are in
 `kubectl explain mas.spec` and `kubectl explain mas.spec.metrics`.
 
-`v1alpha1` is served too, and every `v1alpha1` object is valid in `v1beta1`. `v1alpha1` supports only `prometheus` metrics, each with a
-`name`, and does not allow `minReplicas: 0`.
+`v1alpha1` is a deprecated name of the same schema.
 
 Durations are whole seconds. Quantities use the Kubernetes format: integers, or strings such as `60m`, `1e3`, `2Gi`.
 Fractions must be quoted: `\"0.5\"`, except in an [HPA target](#hpa-target). The description of an optional field says

@@ -137,11 +137,11 @@ impl Queries<'_> {
     /// Returns the query for a metric other than CPU or memory, and whether that query sums a per-pod metric.
     pub(crate) fn metric_query(self, metric: &Metric) -> Result<(String, bool)> {
         let written = metric.spec.prometheus.as_ref();
-        let labels = written.and_then(|written| written.query.per_pod.as_ref());
+        let labels = written.and_then(|written| written.per_pod.as_ref());
         let query = match (self.hints.query(metric), written, labels) {
             (Some(given), ..) => given.to_owned(),
-            (None, Some(written), Some(labels)) => self.sum_of_pods(&written.query.query, labels),
-            (None, Some(written), None) => picked(&written.query.query, written.series.as_ref()),
+            (None, Some(written), Some(labels)) => self.sum_of_pods(&written.query, labels),
+            (None, Some(written), None) => picked(&written.query, written.series.as_ref()),
             (None, None, _) => {
                 let flag = quoted(&format!("{}=sum(...)", metric.name()));
                 bail!("it comes from an adapter, which keeps no history: give the query behind it with --query {flag}")

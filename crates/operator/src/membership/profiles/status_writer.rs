@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use autoscaler_api::profile::accepted;
-use autoscaler_api::{GROUP, MembershipProfile, MembershipProfileStatus, SpecError, VERSION};
+use autoscaler_api::{MembershipProfile, MembershipProfileStatus, SpecError};
 use jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::core::DynamicObject;
@@ -96,7 +96,7 @@ impl StatusWriter {
 
     async fn write(&self, update: &StatusUpdate) -> Result<(), CallError> {
         let body = json!({
-            "apiVersion": format!("{GROUP}/{VERSION}"),
+            "apiVersion": <MembershipProfile as kube::Resource>::api_version(&()),
             "kind": MembershipProfile::kind(&()),
             "metadata": {"name": update.name, "resourceVersion": update.resource_version},
             "status": update.status,

@@ -4,7 +4,7 @@ pub(crate) mod run;
 
 use std::collections::BTreeMap;
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_core::Replicas;
 use autoscaler_member_client::ClientId;
@@ -50,7 +50,7 @@ pub(crate) enum RebalanceState {
 impl RebalanceState {
     /// Restores the last outcome. A rebalance that was running starts again only after the usual wait, so that an
     /// operator that keeps crashing does not keep disconnecting clients.
-    pub(crate) fn from_status(status: &MetricAutoscalerStatus, now: Timestamp) -> Self {
+    pub(crate) fn from_status(status: &Status, now: Timestamp) -> Self {
         let type_ = FeatureCondition::AbleToRebalance.as_str();
         let Some(condition) = status.conditions.iter().find(|it| it.type_ == type_) else {
             return Self::Off;

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use autoscaler_api::conditions::{Status, reason};
+use autoscaler_api::conditions::{ConditionStatus, reason};
 
 use crate::api_server::events::EventNote;
 use crate::autoscaler::status::Finding;
@@ -42,7 +42,7 @@ impl MembershipReport {
 
     /// Creates a report in which both conditions are `Unknown`, because the members were not queried.
     pub(crate) fn unknown(why: &str) -> Self {
-        let finding = (Status::Unknown, reason::NOT_PROBED, why.to_owned());
+        let finding = (ConditionStatus::Unknown, reason::NOT_PROBED, why.to_owned());
         Self::new(finding.clone(), finding)
     }
 
@@ -50,9 +50,9 @@ impl MembershipReport {
     /// message about silent members already lists the check's `trouble`.
     pub(crate) fn name_rejection(&mut self, rejection: &str, trouble: &[String]) {
         match &mut self.healthy {
-            (Status::False, reason::MEMBER_SILENT, _) if trouble.iter().any(|it| it == rejection) => {}
-            (Status::False, _, message) => *message = format!("{message}; {rejection}"),
-            other => *other = (Status::False, reason::MEMBER_SILENT, rejection.to_owned()),
+            (ConditionStatus::False, reason::MEMBER_SILENT, _) if trouble.iter().any(|it| it == rejection) => {}
+            (ConditionStatus::False, _, message) => *message = format!("{message}; {rejection}"),
+            other => *other = (ConditionStatus::False, reason::MEMBER_SILENT, rejection.to_owned()),
         }
     }
 

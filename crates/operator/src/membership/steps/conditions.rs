@@ -2,7 +2,7 @@
 //! wording comes from `autoscaler_core::explain::membership`.
 
 use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
-use autoscaler_api::conditions::{Status, reason};
+use autoscaler_api::conditions::{ConditionStatus, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
@@ -50,7 +50,7 @@ pub(super) fn stable_while_doing(
     };
     let ignored = ignored(requests.abort.as_deref(), ABORT, Some(&operation.id));
     let message = format!("{doing}{way_out}{ignored}");
-    ((Status::False, reason, message), doing)
+    ((ConditionStatus::False, reason, message), doing)
 }
 
 /// Returns the condition `MembershipStable` while no operation is in progress.
@@ -81,10 +81,10 @@ pub(super) fn stable_when_idle(
             Retry::Held => reason::SHRINK_HELD,
             Retry::After(_) | Retry::Now => reason::BACKING_OFF,
         };
-        return (Status::True, reason, format!("{why}{last}{ignored}"));
+        return (ConditionStatus::True, reason, format!("{why}{last}{ignored}"));
     }
     (
-        Status::True,
+        ConditionStatus::True,
         reason::STABLE,
         format!("{}{last}{ignored}", explain::idle(idle)),
     )
@@ -107,7 +107,7 @@ fn ignored(written: Option<&str>, annotation: &str, id: Option<&str>) -> String 
 /// Returns the condition `MembershipHealthy` for a membership check.
 pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Finding {
     let MemberCheck { world, trouble, .. } = check;
-    let unhealthy = |reason, message| (Status::False, reason, message);
+    let unhealthy = |reason, message| (ConditionStatus::False, reason, message);
     if let Some(message) = undrained(check, operation) {
         return unhealthy(reason::UNDRAINED_REMOVAL, message);
     }
@@ -116,7 +116,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
     let others = || world.pods.iter().filter(|pod| Some(pod.ordinal) != moves);
     if others().next().is_none() {
         return (
-            Status::Unknown,
+            ConditionStatus::Unknown,
             reason::NOT_PROBED,
             "there is no member pod to query".to_owned(),
         );
@@ -161,7 +161,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
             "the leave of {} was aborted, and its pod is not Ready again yet",
             pod.member
         );
-        return (Status::Unknown, reason::NOT_PROBED, message);
+        return (ConditionStatus::Unknown, reason::NOT_PROBED, message);
     }
     let faults: Vec<String> = [
         (!sick.is_empty()).then(|| format!("members that report being unhealthy: {}", sick.join(", "))),
@@ -173,7 +173,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
     .collect();
     if faults.is_empty() {
         let message = "the members respond, are healthy and list each other".to_owned();
-        return (Status::True, reason::MEMBERS_AGREE, message);
+        return (ConditionStatus::True, reason::MEMBERS_AGREE, message);
     }
     unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
 }
@@ -187,7 +187,7 @@ pub(super) fn while_joining(healthy: Finding, operation: &Operation) -> Finding 
                 "the members do not agree yet, because {} is joining",
                 operation.member.name
             );
-            (Status::Unknown, reason::NOT_PROBED, message)
+            (ConditionStatus::Unknown, reason::NOT_PROBED, message)
         }
         other => other,
     }
@@ -254,8 +254,8 @@ fn step(operation: &Operation) -> Option<&str> {
 pub(super) fn unreadable(why: &str) -> MembershipReport {
     let message =
         format!("{why}: another version of the operator wrote the operation, so this version leaves it unchanged");
-    let finding = (Status::Unknown, reason::OPERATION_UNREADABLE, message.clone());
-    MembershipReport::new((Status::Unknown, reason::NOT_PROBED, message), finding)
+    let finding = (ConditionStatus::Unknown, reason::OPERATION_UNREADABLE, message.clone());
+    MembershipReport::new((ConditionStatus::Unknown, reason::NOT_PROBED, message), finding)
 }
 
 /// Returns advice for the user if a join cannot finish because the cluster may have lost its majority, and the operator

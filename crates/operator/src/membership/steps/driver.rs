@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::conditions::Status;
+use autoscaler_api::conditions::ConditionStatus;
 use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_evaluation::spec::CompiledSpec;
 
@@ -130,7 +130,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
     let summary = LastCheck {
         at: check.at,
         replicas: check.world.target.replicas,
-        is_healthy: report.healthy.0 == Status::True,
+        is_healthy: report.healthy.0 == ConditionStatus::True,
     };
     let membership = &mut *parts.membership;
     membership.record_check(summary, &check.world, &check.live.cluster.pods, check.now);

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::{ConditionType, Status, clip, reason};
+use autoscaler_api::conditions::{ConditionStatus, ConditionType, clip, reason};
 use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
-use autoscaler_api::{MetricAutoscalerStatus, OperationStatus};
+use autoscaler_api::{OperationStatus, Status};
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{
     AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, PROOF_LIFETIME, Reply, Then, Wait, Work, adopt,
@@ -60,7 +60,7 @@ pub(super) fn begin(
         .agreed
         .is_some_and(|agreed| check.about >= first + agreed.get());
     if is_added && let Some(warning) = conditions::serving_alone(check) {
-        healthy = (Status::False, reason::MEMBERS_DISAGREE, warning);
+        healthy = (ConditionStatus::False, reason::MEMBERS_DISAGREE, warning);
     }
     let machine = check.profile.compiled.machine();
     let name = |ordinal| Members::name(&check.profile.compiled, &check.live.cluster, ordinal);
@@ -91,7 +91,7 @@ pub(super) fn begin(
     }
     if operation.encode().len() > MAX_RECORD {
         let why = "no operation begins: the cluster has too many members to store an operation in the status";
-        return MembershipReport::new(healthy, (Status::Unknown, reason::NOT_PROBED, why.to_owned()));
+        return MembershipReport::new(healthy, (ConditionStatus::Unknown, reason::NOT_PROBED, why.to_owned()));
     }
     let (stable, doing) = conditions::stable_during_operation(&operation, None, requests);
     let mut report = MembershipReport::new(healthy, stable);
@@ -158,12 +158,12 @@ pub(super) async fn advance(
     let is_joining = after.work == Work::Join(Join::Patched);
     if is_joining && let Some(warning) = conditions::serving_alone(check) {
         report.add(&warning);
-        report.healthy = (Status::False, reason::MEMBERS_DISAGREE, warning);
+        report.healthy = (ConditionStatus::False, reason::MEMBERS_DISAGREE, warning);
     } else if is_joining && wait != Some(Wait::JoinStalled) {
         report.healthy = conditions::while_joining(report.healthy, &after);
     }
     if let Some(permission) = &check.missing_permission {
-        report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
+        report.healthy = (ConditionStatus::False, reason::FORBIDDEN, permission.to_string());
     }
     report
         .events
@@ -236,7 +236,7 @@ pub(super) async fn store_and_act(
             (report.stable, report.doing) = (stable, Some(doing));
         }
         if let NotReady::Finalizer(ApiError::Forbidden(permission)) = &why {
-            report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
+            report.healthy = (ConditionStatus::False, reason::FORBIDDEN, permission.to_string());
         }
         report.add(why);
         report.events.clear();
@@ -310,7 +310,7 @@ async fn store_intent(
 
 /// Updates `MembershipStable` in the same status write that stores the next step. Otherwise its message would still
 /// suggest the `abort` annotation after the commit.
-fn refresh_stable_condition(status: &mut MetricAutoscalerStatus, report: &MembershipReport) {
+fn refresh_stable_condition(status: &mut Status, report: &MembershipReport) {
     let (_, reason, message) = &report.stable;
     let mut conditions = status.conditions.iter_mut();
     let stable = conditions.find(|it| it.type_ == ConditionType::MembershipStable.as_str() && it.status == "False");
@@ -326,10 +326,11 @@ pub(super) async fn store_end(context: &Context, parts: &mut MembershipParts<'_>
     parts.note_write(written)
 }
 
-fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) -> MetricAutoscalerStatus {
-    MetricAutoscalerStatus {
+fn status_with(parts: &MembershipParts<'_>, operation: Option<OperationStatus>) -> Status {
+    Status {
         operation,
         membership: parts.membership.past().status(),
+        rebalance: parts.membership.rebalances.as_deref().cloned(),
         ..parts.status.newest()
     }
 }
@@ -568,7 +569,7 @@ pub(super) async fn end(
         .events
         .push(EventNote::operation(reason, is_warning, sentence.clone()));
     report.doing = None;
-    report.stable = (Status::True, reason::STABLE, sentence);
+    report.stable = (ConditionStatus::True, reason::STABLE, sentence);
     finalizer::release(context, parts).await;
     check_soon(context, parts.membership);
 }

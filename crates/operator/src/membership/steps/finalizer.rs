@@ -19,7 +19,7 @@ use crate::membership::state::parts::MembershipParts;
 /// another writer has changed its status.
 pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, wanted: bool) -> Result<bool, ApiError> {
     let (namespace, name) = (parts.snapshot.namespace.clone(), parts.snapshot.name.clone());
-    let api = resources::in_version(&context.client, parts.snapshot.version, Some(&namespace));
+    let api = resources::autoscalers(&context.client, Some(&namespace));
     let object = context.guard.read("read the autoscaler", api.get(&name)).await?;
     let Some(present) = Snapshot::from_object(&object).filter(|present| present.uid == parts.snapshot.uid) else {
         return Ok(false);

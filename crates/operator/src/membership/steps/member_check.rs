@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
-use autoscaler_api::conditions::{Status, reason};
+use autoscaler_api::conditions::{ConditionStatus, reason};
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
 };
@@ -135,8 +135,8 @@ impl CheckError {
             | Self::NoReference
             | Self::Stopped => return MembershipReport::unknown(&message),
         };
-        let stable = (Status::Unknown, reason::NOT_PROBED, message.clone());
-        MembershipReport::new((Status::False, reason, message), stable)
+        let stable = (ConditionStatus::Unknown, reason::NOT_PROBED, message.clone());
+        MembershipReport::new((ConditionStatus::False, reason, message), stable)
     }
 }
 

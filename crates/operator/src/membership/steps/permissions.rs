@@ -1,6 +1,6 @@
 //! Checks the RBAC permissions for a leave in steady state, so that a missing one shows before it is needed (M14b).
 
-use autoscaler_api::conditions::{Status, reason};
+use autoscaler_api::conditions::{ConditionStatus, reason};
 use kube::api::Patch;
 use serde_json::json;
 
@@ -19,12 +19,12 @@ pub(super) async fn verify(
     check: &MemberCheck,
     report: &mut MembershipReport,
 ) {
-    if report.healthy.0 != Status::True || !parts.membership.is_permission_check_due(check.at) {
+    if report.healthy.0 != ConditionStatus::True || !parts.membership.is_permission_check_due(check.at) {
         return;
     }
     match try_requests(context, parts.snapshot, check).await {
         Err(ApiError::Forbidden(permission)) => {
-            report.healthy = (Status::False, reason::FORBIDDEN, permission.to_string());
+            report.healthy = (ConditionStatus::False, reason::FORBIDDEN, permission.to_string());
         }
         // Another failure says nothing about permissions, and can wait for the next periodic check.
         Ok(()) | Err(ApiError::Call(_)) => parts.membership.record_permission_check(check.at),
@@ -39,7 +39,7 @@ async fn try_requests(context: &Context, snapshot: &Snapshot, check: &MemberChec
     reader.live_pod(&format!("{target}-{}", check.about)).await?;
     reader.data(&check.live, check.about).await?;
 
-    let api = resources::in_version(&context.client, snapshot.version, Some(&snapshot.namespace));
+    let api = resources::autoscalers(&context.client, Some(&snapshot.namespace));
     let parameters = as_field_manager().dry_run();
     let nothing = Patch::Merge(json!({}));
     let patch = api.patch(&snapshot.name, &parameters, &nothing);

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::Status;
+use autoscaler_api::conditions::ConditionStatus;
 use autoscaler_core::membership::{Ended, Operation, Work};
 use autoscaler_member_client::RebalanceMember;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -107,7 +107,12 @@ fn due_since(parts: &MembershipParts<'_>, check: &MemberCheck) -> Option<Timesta
     if check.world.target.replicas.get() < 2 {
         return None;
     }
-    let Some(Time(last)) = parts.status.rebalance.as_ref().and_then(|past| past.last_time.as_ref()) else {
+    let Some(Time(last)) = parts
+        .membership
+        .rebalances
+        .as_ref()
+        .and_then(|past| past.last_time.as_ref())
+    else {
         return Some(check.now);
     };
     newest_start(check).filter(|newest| newest > last)
@@ -119,7 +124,7 @@ fn newest_start(check: &MemberCheck) -> Option<Timestamp> {
 
 /// Starts a pending rebalance, unless a restart has caused it within an hour of the last such rebalance.
 fn start_unless_limited(context: &Context, parts: &mut MembershipParts<'_>) {
-    let past = parts.status.rebalance.get_or_insert_default();
+    let past = parts.membership.rebalances.get_or_insert_default();
     // Every other cause clears `last_time`.
     let is_after_restart = past.last_time.is_some();
     if is_after_restart {
@@ -140,7 +145,7 @@ fn start(context: &Context, parts: &mut MembershipParts<'_>) {
 }
 
 fn mark_due(parts: &mut MembershipParts<'_>) {
-    if let Some(past) = &mut parts.status.rebalance {
+    if let Some(past) = &mut parts.membership.rebalances {
         past.last_time = None;
     }
 }
@@ -150,7 +155,7 @@ fn end(parts: &mut MembershipParts<'_>, outcome: Result<(), &str>) {
     let RebalanceState::Running(run) = parts.rebalance else {
         return;
     };
-    let past = parts.status.rebalance.get_or_insert_default();
+    let past = parts.membership.rebalances.get_or_insert_default();
     past.last_time = Some(Time(run.began));
     // A restart that moved no client, such as that of a sidecar, must not delay the rebalance after the next one.
     if run.disconnects.count == 0 && past.last_time_after_restart == past.last_time {
@@ -189,7 +194,7 @@ pub(super) fn record_end(parts: &mut MembershipParts<'_>, operation: &Operation,
 pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
     if clients_per_second(parts).is_none() {
         *parts.rebalance = RebalanceState::Off;
-        parts.status.rebalance = None;
+        parts.membership.rebalances = None;
         return;
     }
     if parts.membership.is_busy() {
@@ -219,7 +224,7 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
         );
     } else if now.since(run.succeeded_at) >= MAX_WAIT {
         let why = match (parts.membership.report(), run.error.take()) {
-            (Some(report), _) if report.healthy.0 != Status::True => report.healthy.2.clone(),
+            (Some(report), _) if report.healthy.0 != ConditionStatus::True => report.healthy.2.clone(),
             (_, Some(error)) => error,
             _ => "a rollout is in progress, or the autoscaler cannot make a decision".to_owned(),
         };

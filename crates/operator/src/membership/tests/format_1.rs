@@ -1,12 +1,12 @@
 //! Tests that this version reads a status stored by the oldest supported operator (R16, M9).
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_core::History;
 use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_member_client::Compiled;
 
-fn stored() -> MetricAutoscalerStatus {
-    let parsed = autoscaler_api::v1beta1::Spec::parse(&serde_saphyr::from_str(include_str!("format_1.yaml")).unwrap());
+fn stored() -> Status {
+    let parsed = autoscaler_api::Spec::parse(&serde_saphyr::from_str(include_str!("format_1.yaml")).unwrap());
     assert_eq!(parsed.status_error, None);
     parsed.status.unwrap()
 }

@@ -1,6 +1,6 @@
 //! Reports the state of `spec.maxReplicasFrom` in the status (R35).
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::{PartialCause, Reading, explain};
@@ -12,7 +12,7 @@ use crate::autoscaler::Autoscaler;
 use crate::evaluate::decided::Decided;
 
 /// Sets the fields that the next leader needs, and the condition.
-pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let cap = autoscaler.memory.evaluation.cap;
     status.replica_cap = cap.map(|cap| cap.replicas.as_i32());
     status.replica_cap_until = cap.and_then(|cap| cap.expires).map(time);

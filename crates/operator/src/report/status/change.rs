@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::{ConditionType, Status, reason};
-use autoscaler_api::{MetricAutoscalerStatus, MetricStatus, OperationStatus};
+use autoscaler_api::conditions::{ConditionStatus, ConditionType, reason};
+use autoscaler_api::{MetricStatus, OperationStatus, Status};
 use autoscaler_core::Quantity;
 use autoscaler_core::membership::Operation;
 use autoscaler_core::reading::ReadingClass;
@@ -22,7 +22,7 @@ pub(crate) fn refresh_before(now: Timestamp, longest_wait: Duration) -> Timestam
 }
 
 /// Returns whether `next` differs enough from `stored` to be written. `old` is the current [`refresh_before`].
-pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, old: Timestamp) -> bool {
+pub(crate) fn is_worth_writing(stored: &Status, next: &Status, old: Timestamp) -> bool {
     let is_old = stored.observed_at.as_ref().is_none_or(|at| at.0 <= old);
     significant_fields(stored) != significant_fields(next)
         || (is_old
@@ -32,65 +32,23 @@ pub(crate) fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAut
                 || any_problem_reworded(stored, next)))
 }
 
-/// Returns the status without the fields that change at every evaluation. The destructuring names every field, so that
-/// the author of a new field must decide whether that field triggers a write.
-fn significant_fields(status: &MetricAutoscalerStatus) -> MetricAutoscalerStatus {
-    let MetricAutoscalerStatus {
-        active_schedules,
-        asleep_since,
-        conditions,
-        current_metrics,
-        current_replicas,
-        decisions,
-        desired_replicas,
-        history,
-        idle_since,
-        last_replicas,
-        last_scale_time,
-        membership,
-        next_change_time,
-        next_schedule,
-        not_ready_since,
-        observed_at: _,
-        observed_generation,
-        operation,
-        readiness,
-        replica_cap,
-        replica_cap_until,
-        scale_down_waiting_since,
-        sources,
-        summary: _,
-        target_uid,
-        targets: _,
-    } = status;
-    MetricAutoscalerStatus {
-        active_schedules: active_schedules.clone(),
-        asleep_since: asleep_since.clone(),
-        conditions: conditions.iter().map(significant_condition_fields).collect(),
-        current_metrics: current_metrics.iter().map(significant_metric_fields).collect(),
-        current_replicas: *current_replicas,
-        decisions: decisions.clone(),
-        desired_replicas: *desired_replicas,
-        history: history.clone(),
-        idle_since: idle_since.clone(),
-        last_replicas: *last_replicas,
-        last_scale_time: last_scale_time.clone(),
-        membership: membership.clone(),
-        next_change_time: next_change_time.clone(),
-        next_schedule: next_schedule.clone(),
-        not_ready_since: not_ready_since.clone(),
-        observed_at: None,
-        observed_generation: *observed_generation,
-        operation: operation.as_ref().map(significant_operation_fields),
-        readiness: readiness.clone(),
+/// Returns the status without the fields whose change alone is not worth a write. Every other field triggers one.
+fn significant_fields(status: &Status) -> Status {
+    Status {
+        conditions: status.conditions.iter().map(significant_condition_fields).collect(),
+        current_metrics: status.current_metrics.iter().map(significant_metric_fields).collect(),
+        operation: status.operation.as_ref().map(significant_operation_fields),
         // A cap's value triggers a write only if the stored status is old.
-        replica_cap: replica_cap.and(Some(0)),
-        replica_cap_until: replica_cap_until.clone(),
-        scale_down_waiting_since: scale_down_waiting_since.clone(),
-        sources: sources.clone(),
+        replica_cap: status.replica_cap.and(Some(0)),
+        // These change at every evaluation.
+        observed_at: None,
         summary: None,
-        target_uid: target_uid.clone(),
         targets: None,
+        // Each write sets this field, and a condition or a decision changes with the other two.
+        operator_lease: None,
+        rebalance: None,
+        replicas_reset: None,
+        ..status.clone()
     }
 }
 
@@ -109,7 +67,7 @@ fn significant_operation_fields(operation: &OperationStatus) -> OperationStatus 
 }
 
 /// Returns whether an operation's progress or a number in its message has changed.
-fn has_operation_moved(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus) -> bool {
+fn has_operation_moved(stored: &Status, next: &Status) -> bool {
     let (Some(stored), Some(next)) = (&stored.operation, &next.operation) else {
         return false;
     };
@@ -183,11 +141,11 @@ fn differs_by_a_tenth(before: Quantity, after: Quantity) -> bool {
 
 /// Returns whether the message of a problem has changed, for example to name a different conflicting autoscaler or a
 /// different missing RBAC permission. Messages of healthy conditions are ignored, because only their numbers change.
-fn any_problem_reworded(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus) -> bool {
+fn any_problem_reworded(stored: &Status, next: &Status) -> bool {
     let conditions = stored.conditions.iter().zip(&next.conditions);
     let mut problems = conditions.filter(|(_, next)| is_problem(next));
     let mut metrics = stored.current_metrics.iter().zip(&next.current_metrics);
-    let summary = |status: &MetricAutoscalerStatus| status.summary.clone().unwrap_or_default();
+    let summary = |status: &Status| status.summary.clone().unwrap_or_default();
     let reason = |metric: &MetricStatus| metric.reason.clone().unwrap_or_default();
     problems.any(|(stored, next)| is_reworded(&stored.message, &next.message))
         || summary_has_problem_details(next) && is_reworded(&summary(stored), &summary(next))
@@ -196,7 +154,7 @@ fn any_problem_reworded(stored: &MetricAutoscalerStatus, next: &MetricAutoscaler
 
 /// Returns whether the summary has details of a problem that the unhealthy conditions omit: why replicas are not Ready,
 /// why scaling is paused, or what the operator does without a usable metric.
-fn summary_has_problem_details(status: &MetricAutoscalerStatus) -> bool {
+fn summary_has_problem_details(status: &Status) -> bool {
     const BRIEF_CONDITIONS: [&str; 4] = [
         reason::PAUSED,
         reason::SCALING_DISABLED,
@@ -213,7 +171,7 @@ fn summary_has_problem_details(status: &MetricAutoscalerStatus) -> bool {
 
 fn is_problem(condition: &Condition) -> bool {
     let of = ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
-    of.map_or(Status::True, ConditionType::good).as_str() != condition.status
+    of.map_or(ConditionStatus::True, ConditionType::good).as_str() != condition.status
 }
 
 /// Returns whether two messages differ, comparing them word by word. Numbers differ only if they are more than 10%

@@ -12,7 +12,7 @@
 use autoscaler_api::Mode;
 use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{
-    ConditionType, Status, Verdict, needs_attention, reason, reason_of_reading, set_condition,
+    ConditionStatus, ConditionType, Verdict, needs_attention, reason, reason_of_reading, set_condition,
 };
 use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG, Summary};
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
@@ -70,8 +70,8 @@ impl ConditionChange {
                 (of.as_str(), good(condition, of), causes_event(of, condition, ready))
             } else {
                 let of = FeatureCondition::ALL.iter().find(|of| of.as_str() == condition.type_)?;
-                let has = |status: Status| condition.status == status.as_str();
-                (of.as_str(), has(Status::True), !has(Status::Unknown))
+                let has = |status: ConditionStatus| condition.status == status.as_str();
+                (of.as_str(), has(ConditionStatus::True), !has(ConditionStatus::Unknown))
             };
             Some(Self {
                 condition: name,
@@ -96,7 +96,7 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
         ConditionType::ScalingLimited if condition.reason == reason::ZERO_REPLICAS_APPLIED => true,
         ConditionType::ScalingLimited => {
-            ready.is_some_and(|ready| ready.status == Status::True.as_str())
+            ready.is_some_and(|ready| ready.status == ConditionStatus::True.as_str())
                 && LIMITED_BY_METRIC.contains(&condition.reason.as_str())
         }
         // `Ready` is True without a usable metric, so this warning takes the place of its event.
@@ -155,15 +155,15 @@ const NO_DECISION: &str = "no decision was made, so no limit applies";
 /// Returns the conditions of a blocked autoscaler. `Ready` has the cause, and the others state its consequence.
 fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
     ConditionType::OF_ALL.map(|condition| {
-        let status = [Status::False, Status::True, Status::Unknown]
+        let status = [ConditionStatus::False, ConditionStatus::True, ConditionStatus::Unknown]
             .into_iter()
             .find(|status| reason::is_documented(condition, *status, blocked.reason));
         let reason = status.map_or(reason::NOT_EVALUATED, |_| blocked.reason);
-        let status = status.unwrap_or(Status::Unknown);
+        let status = status.unwrap_or(ConditionStatus::Unknown);
         let message = match (condition, status) {
             (ConditionType::Ready, _) => blocked.message.as_str(),
             (ConditionType::ScalingActive, _) => "the metrics are not used; see the Ready condition",
-            (ConditionType::AbleToScale, Status::False) => {
+            (ConditionType::AbleToScale, ConditionStatus::False) => {
                 "the operator cannot scale the target; see the Ready condition"
             }
             (ConditionType::AbleToScale, _) => "the operator has not tried to scale the target",
@@ -175,10 +175,10 @@ fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
 
 fn ready(decided: &Decided, summary: &Summary) -> Finding {
     if let Some((_, message)) = &decided.fight {
-        return (Status::False, reason::CONTENDED, message.clone());
+        return (ConditionStatus::False, reason::CONTENDED, message.clone());
     }
     let decision = &decided.decision;
-    let working = |reason, message: &str| (Status::True, reason, message.to_owned());
+    let working = |reason, message: &str| (ConditionStatus::True, reason, message.to_owned());
     let unless_suspicious = |reason, message| {
         if decided.seen.spec.has_likely_mistake {
             return working(reason, QUERY_LOOKS_WRONG);
@@ -194,7 +194,7 @@ fn ready(decided: &Decided, summary: &Summary) -> Finding {
             reason::NO_USABLE_METRIC,
             "the autoscaler waits for a usable metric; see the ScalingActive condition",
         ),
-        Some(reason) => (Status::False, reason, no_usable_metric(decided)),
+        Some(reason) => (ConditionStatus::False, reason, no_usable_metric(decided)),
         None if decided.seen.mode == Mode::DryRun => unless_suspicious(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
@@ -246,20 +246,20 @@ fn scaling_active(decided: &Decided) -> Finding {
     let decision = &decided.decision;
     if decision.is_disabled() {
         let message = "the metrics are not used while the autoscaler is paused";
-        return (Status::False, reason::SCALING_DISABLED, message.to_owned());
+        return (ConditionStatus::False, reason::SCALING_DISABLED, message.to_owned());
     }
     let usable = usable_metrics(decision);
     if let Some(reason) = unreadable(decision) {
         if decided.seen.spec.is_ready_without_metrics {
-            return (Status::False, reason, no_usable_metric(decided));
+            return (ConditionStatus::False, reason, no_usable_metric(decided));
         }
-        return (Status::False, reason, usable);
+        return (ConditionStatus::False, reason, usable);
     }
     if decided.seen.mode == Mode::DryRun {
         // Include every metric's value. A dry run never scales, so only a change to this message causes its status to
         // be written again (R24).
         let message = format!("{usable}; {}", explain::metrics(decision));
-        return (Status::False, reason::DRY_RUN, message);
+        return (ConditionStatus::False, reason::DRY_RUN, message);
     }
     // Add the metrics that neither the summary nor `ScalingLimited` describes.
     let summary = explain::summary(decision);
@@ -269,7 +269,7 @@ fn scaling_active(decided: &Decided) -> Finding {
         .map(|step| explain::metric_of(decision, step))
         .filter(|description| !summary.contains(description))
         .fold(usable, |message, description| message + "; " + &description);
-    (Status::True, working_reason(decision), message)
+    (ConditionStatus::True, working_reason(decision), message)
 }
 
 /// Lists the metrics by name, such as "usable metrics: load; unusable metrics: queue (Failed)".
@@ -321,23 +321,23 @@ fn able_to_scale(
     let decision = &decided.decision;
     // With `spec.membership`, a membership operation writes the replicas, so a failed write is in its report.
     if let Some(why) = membership.report().and_then(|report| report.refused.clone()) {
-        return (Status::False, reason::FAILED_UPDATE_SCALE, why);
+        return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, why);
     }
     match effect {
         Effect::Scaled { from: _, to } => {
             return (
-                Status::True,
+                ConditionStatus::True,
                 reason::SUCCEEDED_RESCALE,
                 explain::rescaled(decision, *to),
             );
         }
         Effect::Failed(error @ TargetError::Forbidden(_)) => {
-            return (Status::False, reason::FORBIDDEN, error.to_string());
+            return (ConditionStatus::False, reason::FORBIDDEN, error.to_string());
         }
-        Effect::Failed(error) => return (Status::False, reason::FAILED_UPDATE_SCALE, error.to_string()),
+        Effect::Failed(error) => return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, error.to_string()),
         Effect::Superseded => {
             let message = "the target kept changing during the evaluation; the operator retries at the next evaluation";
-            return (Status::False, reason::FAILED_UPDATE_SCALE, message.to_owned());
+            return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, message.to_owned());
         }
         Effect::Held | Effect::Queued => {}
     }
@@ -347,20 +347,20 @@ fn able_to_scale(
     });
     match window {
         Some((Direction::Down, limit)) => (
-            Status::True,
+            ConditionStatus::True,
             reason::SCALE_DOWN_STABILIZED,
             window_message(limit, limited),
         ),
         Some((Direction::Up, limit)) => (
-            Status::True,
+            ConditionStatus::True,
             reason::SCALE_UP_STABILIZED,
             window_message(limit, limited),
         ),
         // Keep the message of the last successful scale write until the condition gets another reason.
         None => match rescaled(stored) {
-            Some(message) => (Status::True, reason::SUCCEEDED_RESCALE, message),
+            Some(message) => (ConditionStatus::True, reason::SUCCEEDED_RESCALE, message),
             None => (
-                Status::True,
+                ConditionStatus::True,
                 reason::READY_FOR_NEW_SCALE,
                 "the replicas can be changed, and no stabilization window holds them".to_owned(),
             ),
@@ -389,7 +389,7 @@ fn rescaled(stored: &[Condition]) -> Option<String> {
 /// Busy pods come first, because they are the last limit. A cap is always reported, because it hides the real demand.
 fn scaling_limited(decided: &Decided) -> Finding {
     if let Some(message) = applied_zero(decided) {
-        return (Status::True, reason::ZERO_REPLICAS_APPLIED, message);
+        return (ConditionStatus::True, reason::ZERO_REPLICAS_APPLIED, message);
     }
     if let Some(direction) = decided.fight.as_ref().and_then(|(fight, _)| fight.delays) {
         let reason = match direction {
@@ -397,17 +397,17 @@ fn scaling_limited(decided: &Decided) -> Finding {
             Direction::Down => reason::SCALE_DOWN_LIMIT,
         };
         let why = "the change waits, because another writer reverts the operator's changes; see the Ready condition";
-        return (Status::True, reason, why.to_owned());
+        return (ConditionStatus::True, reason, why.to_owned());
     }
     let decision = &decided.decision;
     let delay = decision.trail.removal.as_ref().and_then(|removal| removal.delay);
     let (status, reason, message) = match delay.zip(explain::pod_delay(decision)) {
-        Some((Delay::Marking | Delay::PreviousStep, why)) => (Status::True, reason::SELECTING_PODS, why),
-        Some((_, why)) => (Status::True, reason::WAITING_FOR_BUSY_PODS, why),
+        Some((Delay::Marking | Delay::PreviousStep, why)) => (ConditionStatus::True, reason::SELECTING_PODS, why),
+        Some((_, why)) => (ConditionStatus::True, reason::WAITING_FOR_BUSY_PODS, why),
         None => other_limit(decision),
     };
     match explain::cap(decision) {
-        Some(cap) if status == Status::False => (Status::True, reason::CAPPED_BY_QUERY, cap),
+        Some(cap) if status == ConditionStatus::False => (ConditionStatus::True, reason::CAPPED_BY_QUERY, cap),
         Some(cap) => (status, reason, format!("{message}; {cap}")),
         None => (status, reason, message),
     }
@@ -415,21 +415,27 @@ fn scaling_limited(decided: &Decided) -> Finding {
 
 fn other_limit(decision: &Decision) -> Finding {
     if decision.is_disabled() {
-        return (Status::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
+        return (ConditionStatus::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
     }
     let is_unread = matches!(decision.trail.asked, Asked::Unread { .. });
     let has_other_limit =
         decision.limits().any(|limit| limit_reason(limit).is_some()) || explain::blocking(decision).is_some();
     if let Some(schedule) = explain::scheduled(decision).filter(|_| is_unread || !has_other_limit) {
-        return (Status::True, reason::SCHEDULED, schedule);
+        return (ConditionStatus::True, reason::SCHEDULED, schedule);
     }
     if let Some(floor) = decision.floor() {
         let message = format!("fallback.minReplicas ({floor}) applies, because no metric is usable");
-        return (Status::True, reason::FALLBACK_ACTIVE, message);
+        return (ConditionStatus::True, reason::FALLBACK_ACTIVE, message);
     }
     if is_unread {
         // A replica count outside the bounds is corrected even without a usable metric.
-        let unread = || (Status::True, reason::NO_USABLE_METRIC, explain::unread(decision));
+        let unread = || {
+            (
+                ConditionStatus::True,
+                reason::NO_USABLE_METRIC,
+                explain::unread(decision),
+            )
+        };
         return corrected(decision).unwrap_or_else(unread);
     }
     // Do not report `minReplicas` or `maxReplicas` while a stabilization window keeps the replica count from reaching
@@ -448,32 +454,50 @@ fn other_limit(decision: &Decision) -> Finding {
     // `maxReplicas` comes before a metric that blocks scaling down, because a shortage of replicas is more urgent.
     match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
-            return (Status::True, reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
+            return (
+                ConditionStatus::True,
+                reason::TOO_MANY_REPLICAS,
+                format!("{limit}; {blocking}"),
+            );
         }
-        (_, Some(blocking)) => return (Status::True, if_faulty(reason::SCALE_DOWN_BLOCKED_BY_METRIC), blocking),
-        (Some((reason, limit)), None) => return (Status::True, reason, limit),
+        (_, Some(blocking)) => {
+            return (
+                ConditionStatus::True,
+                if_faulty(reason::SCALE_DOWN_BLOCKED_BY_METRIC),
+                blocking,
+            );
+        }
+        (Some((reason, limit)), None) => return (ConditionStatus::True, reason, limit),
         (None, None) => {}
     }
     if let Some(estimated) = explain::estimated(decision) {
-        return (Status::True, if_faulty(reason::SCALE_DOWN_LIMITED_BY_METRIC), estimated);
+        return (
+            ConditionStatus::True,
+            if_faulty(reason::SCALE_DOWN_LIMITED_BY_METRIC),
+            estimated,
+        );
     }
     if let Some(finding) = corrected(decision) {
         return finding;
     }
     if let Some(why) = explain::last_replica(decision).filter(|_| decision.desired.get() == 1) {
-        return (Status::True, reason::LAST_REPLICA_STAYS, why);
+        return (ConditionStatus::True, reason::LAST_REPLICA_STAYS, why);
     }
     if let Some(step) = decision.metrics().find(|step| step.awaits_replicas()) {
-        return (Status::True, reason::AWAITING_REPLICAS, explain::metric(step));
+        return (ConditionStatus::True, reason::AWAITING_REPLICAS, explain::metric(step));
     }
     if let Some(step) = decision.limited_latency() {
         return (
-            Status::True,
+            ConditionStatus::True,
             reason::AWAITING_SAMPLES,
             explain::metric_of(decision, step),
         );
     }
-    (Status::False, reason::DESIRED_WITHIN_RANGE, explain::asked(decision))
+    (
+        ConditionStatus::False,
+        reason::DESIRED_WITHIN_RANGE,
+        explain::asked(decision),
+    )
 }
 
 fn corrected(decision: &Decision) -> Option<Finding> {
@@ -483,7 +507,11 @@ fn corrected(decision: &Decision) -> Option<Finding> {
     } else {
         reason::TOO_FEW_REPLICAS
     };
-    Some((Status::True, reason, explain::reason(decision).unwrap_or_default()))
+    Some((
+        ConditionStatus::True,
+        reason,
+        explain::reason(decision).unwrap_or_default(),
+    ))
 }
 
 /// Returns the `ScalingLimited` reason for a limit. Returns `None` for a stabilization window, which `AbleToScale`

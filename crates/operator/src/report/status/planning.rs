@@ -1,6 +1,6 @@
 //! Reports the schedules and the forecasts in the status (R32, R33).
 
-use autoscaler_api::MetricAutoscalerStatus;
+use autoscaler_api::Status;
 use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_api::convert::Calendar;
 use autoscaler_core::{FailureClass, explain};
@@ -13,7 +13,7 @@ use crate::evaluate::decided::Decided;
 use crate::forecasts::Unavailable;
 
 /// Sets the schedule fields and the two conditions.
-pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let spec = autoscaler.spec.as_ref().ok();
     let planning = spec.and_then(|spec| spec.planning.as_deref());
     let scheduled = spec.map(|spec| spec.scheduled(now)).unwrap_or_default();

@@ -1,15 +1,14 @@
 //! Reports a writer that resets the replica count, and one that keeps doing so at any speed (R22).
 
+use autoscaler_api::ReplicasReset;
 use autoscaler_api::conditions::feature::{FeatureCondition, REPEATED_RESETS};
-use autoscaler_api::v1beta1::ReplicasReset;
-use autoscaler_api::{MetricAutoscalerStatus, Mode};
+use autoscaler_api::{Mode, Status};
 use autoscaler_core::{Replicas, explain};
 use jiff::{SignedDuration, Timestamp};
 
 use super::time;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::status::StoredStatus;
 use crate::evaluate::decided::Decided;
 
 /// The longest time between two resets that count as repeated.
@@ -37,46 +36,43 @@ pub(crate) fn warning(decided: &Decided) -> Option<String> {
 
 /// Records a reset in `status.replicasReset`. Clears that field once no reset can repeat it, and while the autoscaler is
 /// not active.
-pub(crate) fn record(stored: &mut StoredStatus, acted: &Acted, is_new_target: bool) {
-    let now = acted.at();
-    let last_time = stored.replicas_reset.as_ref().and_then(|it| it.last_time.as_ref());
+fn record(status: &mut Status, acted: &Acted, now: Timestamp) {
+    let last_time = status.replicas_reset.as_ref().and_then(|it| it.last_time.as_ref());
     let is_old = last_time.is_none_or(|last| now.duration_since(last.0) > LONGEST_PERIOD + MARGIN);
-    if is_old || is_new_target || stored.mode != Some(Mode::Active) {
-        stored.replicas_reset = None;
+    if is_old || status.effective_mode != Some(Mode::Active) {
+        status.replicas_reset = None;
     }
     if let Some(decided) = acted.decided()
         && describe(decided).is_some()
     {
         let decision = &decided.decision;
         let is_reverted_again = decision.history.changes.is_reverted_again(now);
-        let next = after_reset(
-            stored.replicas_reset.as_deref(),
-            decision.current,
-            is_reverted_again,
-            now,
-        );
-        stored.replicas_reset = Some(Box::new(next));
+        let next = after_reset(status.replicas_reset.as_ref(), decision.current, is_reverted_again, now);
+        status.replicas_reset = Some(next);
     }
 }
 
 fn after_reset(last: Option<&ReplicasReset>, to: Replicas, is_reverted_again: bool, now: Timestamp) -> ReplicasReset {
-    let mut reset = ReplicasReset::default();
-    reset.last_time = Some(time(now));
-    reset.replicas = Some(to.as_i32());
+    let replicas = Some(to.as_i32());
     // A tool returns to the count in its manifest, but a user who edits the workload chooses a new one.
-    let same = last.filter(|last| last.replicas == reset.replicas);
+    let same = last.filter(|last| last.replicas == replicas);
     let period = same.and_then(|last| Some(now.duration_since(last.last_time.as_ref()?.0)));
-    reset.repeated_until = match period {
+    let repeated_until = match period {
         Some(period) if period <= LONGEST_PERIOD => Some(time(now + period.max(SignedDuration::ZERO) + MARGIN)),
         _ if is_reverted_again => Some(time(now + MARGIN)),
         _ => None,
     };
-    reset
+    ReplicasReset {
+        last_time: Some(time(now)),
+        replicas,
+        repeated_until,
+    }
 }
 
 /// Sets the condition `ReplicasKept` at a repeated reset, and removes it once the next reset is overdue.
-pub(super) fn update(status: &mut MetricAutoscalerStatus, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
-    let reset = autoscaler.status.replicas_reset.as_deref();
+pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
+    record(status, acted, now);
+    let reset = status.replicas_reset.as_ref();
     let until = reset.and_then(|reset| reset.repeated_until.as_ref());
     let mut verdict = None;
     if until.is_some_and(|until| until.0 > now) {

@@ -24,8 +24,8 @@ mod rewording;
 
 use fixtures::{at, autoscaler, decided, decided_on, fresh, held, pair, reason_of};
 
-fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> MetricAutoscalerStatus {
-    super::after(autoscaler, &autoscaler.status.newest(), acted, now)
+fn after(autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) -> Status {
+    super::after(autoscaler, &autoscaler.status.newest(), acted, Some(Mode::Active), now)
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn unreadable_metric_is_reported_with_cause_and_start_time() {
 #[test]
 fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() {
     let unavailable = || Reading::Failed(Failure::of(FailureClass::Unavailable));
-    let news = |autoscaler: &mut Autoscaler, after: &MetricAutoscalerStatus| -> Vec<String> {
+    let news = |autoscaler: &mut Autoscaler, after: &Status| -> Vec<String> {
         let changes = ConditionChange::between(&autoscaler.status.report(&[], &after.conditions), &after.conditions);
         let news = changes.into_iter().filter(|change| change.causes_event);
         news.map(|change| change.reason).collect()
@@ -228,7 +228,7 @@ fn r21_status_is_written_only_after_a_significant_change() {
     let mut autoscaler = autoscaler(&json!({}));
     let first = held(decided(&mut autoscaler, fresh("300"), at(1)));
     let stored = after(&autoscaler, &first, at(1));
-    assert!(is_worth_writing(&MetricAutoscalerStatus::default(), &stored, at(1)));
+    assert!(is_worth_writing(&Status::default(), &stored, at(1)));
     autoscaler.status.accept(&stored, String::new());
     let evaluate = |autoscaler: &mut Autoscaler, load: &str, now: Timestamp| {
         let acted = held(decided(autoscaler, fresh(load), now));
@@ -251,7 +251,7 @@ fn r21_status_is_written_only_after_a_significant_change() {
     };
     assert!(!when_busy(&moved, 1, at(120)) && when_busy(&moved, 1, at(121)));
     assert!(!when_busy(&moved, 10_000, at(600)) && when_busy(&moved, 10_000, at(601)));
-    let rescaled = MetricAutoscalerStatus {
+    let rescaled = Status {
         desired_replicas: Some(99),
         ..stored.clone()
     };
@@ -277,9 +277,9 @@ fn interval_below_the_minimum_is_clamped_and_reported() {
 #[test]
 fn status_fits_the_limits_of_its_schema() {
     let mut autoscaler = autoscaler(&json!({}));
-    autoscaler.status.keep(&MetricAutoscalerStatus {
+    autoscaler.status.keep(&Status {
         decisions: vec!["x".repeat(4000); 9],
-        ..MetricAutoscalerStatus::default()
+        ..Status::default()
     });
     let (from, to) = (Replicas::new(3), Replicas::new(6));
     let acted = Acted::Decided {
@@ -312,7 +312,7 @@ fn status_shows_the_stored_replica_count_if_admission_control_alters_a_scale_up(
 }
 
 /// Returns whether `next` is worth a write while the API server is idle.
-fn is_worth_writing(stored: &MetricAutoscalerStatus, next: &MetricAutoscalerStatus, now: Timestamp) -> bool {
+fn is_worth_writing(stored: &Status, next: &Status, now: Timestamp) -> bool {
     change::is_worth_writing(stored, next, refresh_before(now, std::time::Duration::ZERO))
 }
 

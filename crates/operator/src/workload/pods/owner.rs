@@ -1,6 +1,6 @@
 //! Classifies the owner references that lead from a pod to its workload.
 
-use autoscaler_api::autoscaler::split_api_version;
+use autoscaler_api::split_api_version;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::{ApiResource, GroupVersionKind};
 

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use autoscaler_api::v1beta1::Schedule;
+use autoscaler_api::Schedule;
 use autoscaler_core::{ScalingRules, SelectPolicy};
 use serde_json::{Value, json};
 

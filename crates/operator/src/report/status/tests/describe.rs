@@ -16,7 +16,7 @@ fn unavailable() -> Reading {
 
 /// Runs one evaluation for each step, which is a time in seconds and a reading of the metric `load`. Returns the last
 /// status.
-fn after_steps<const N: usize>(spec: &Value, steps: [(i64, Reading); N]) -> MetricAutoscalerStatus {
+fn after_steps<const N: usize>(spec: &Value, steps: [(i64, Reading); N]) -> Status {
     let mut autoscaler = autoscaler(spec);
     let statuses = steps.into_iter().map(|(seconds, reading)| {
         let acted = held(decided(&mut autoscaler, reading, at(seconds)));
@@ -25,7 +25,7 @@ fn after_steps<const N: usize>(spec: &Value, steps: [(i64, Reading); N]) -> Metr
     statuses.reduce(|_, later| later).unwrap()
 }
 
-fn with_second_metric(queue: Reading) -> MetricAutoscalerStatus {
+fn with_second_metric(queue: Reading) -> Status {
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut autoscaler = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
     let acted = held(decided_on(
@@ -37,7 +37,7 @@ fn with_second_metric(queue: Reading) -> MetricAutoscalerStatus {
 }
 
 /// Returns the status after the load has fallen while the history was incomplete (R16).
-fn interrupted() -> MetricAutoscalerStatus {
+fn interrupted() -> Status {
     let mut autoscaler = autoscaler(&json!({}));
     let _ = decided(&mut autoscaler, fresh("300"), at(1));
     autoscaler.memory.history.uncertain_since = Some(at(16));
@@ -45,7 +45,7 @@ fn interrupted() -> MetricAutoscalerStatus {
     after(&autoscaler, &acted, at(16))
 }
 
-fn scaled_up() -> MetricAutoscalerStatus {
+fn scaled_up() -> Status {
     let mut autoscaler = autoscaler(&json!({}));
     let (from, to) = (Replicas::new(3), Replicas::new(6));
     let acted = Acted::Decided {
@@ -56,7 +56,7 @@ fn scaled_up() -> MetricAutoscalerStatus {
 }
 
 /// Returns the status of a target without replicas. With `minReplicas: 0`, the operator has scaled it to zero.
-fn at_zero(min_replicas: u32, reading: Reading) -> MetricAutoscalerStatus {
+fn at_zero(min_replicas: u32, reading: Reading) -> Status {
     let mut autoscaler = autoscaler(&json!({"minReplicas": min_replicas}));
     autoscaler.memory.history.last_replicas = Some(Replicas::ZERO);
     autoscaler.memory.history.sleep.since = (min_replicas == 0).then(|| at(0));
@@ -64,12 +64,12 @@ fn at_zero(min_replicas: u32, reading: Reading) -> MetricAutoscalerStatus {
     after(&autoscaler, &acted, at(1))
 }
 
-fn blocked(reason: &'static str) -> MetricAutoscalerStatus {
+fn blocked(reason: &'static str) -> Status {
     let blocked = Blocked::new(reason, "<cause and remedy>".to_owned(), at(1));
     after(&autoscaler(&json!({})), &Acted::Blocked(blocked), at(1))
 }
 
-fn typical_states() -> Vec<(&'static str, MetricAutoscalerStatus)> {
+fn typical_states() -> Vec<(&'static str, Status)> {
     let once = |spec, reading| after_steps(&spec, [(1, reading)]);
     let falling = |spec| after_steps(&spec, [(1, fresh("300")), (16, fresh("100"))]);
     let fallback = json!({"fallback": {"minReplicas": 4, "afterSeconds": 60}});

@@ -127,7 +127,7 @@ pub(super) fn held(decided: Box<Decided>) -> Acted {
     Acted::Decided { decided, effect }
 }
 
-pub(super) fn reason_of(status: &MetricAutoscalerStatus, condition: &str) -> (String, String) {
+pub(super) fn reason_of(status: &Status, condition: &str) -> (String, String) {
     let found = status.conditions.iter().find(|found| found.type_ == condition).unwrap();
     (found.status.clone(), found.reason.clone())
 }

@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use super::*;
 
 /// Returns the status of an autoscaler that is blocked with this reason and message.
-fn blocked_by(reason: &'static str, message: &str) -> MetricAutoscalerStatus {
+fn blocked_by(reason: &'static str, message: &str) -> Status {
     let blocked = Blocked::new(reason, message.to_owned(), at(1));
     after(&autoscaler(&json!({})), &Acted::Blocked(blocked), at(1))
 }

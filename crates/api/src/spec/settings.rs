@@ -1,4 +1,4 @@
-//! The parts of an autoscaler's spec that both API versions share. Their doc comments are the text of `kubectl explain`.
+//! The target, the mode, and the smaller settings of an autoscaler.
 
 #![expect(clippy::struct_field_names, reason = "the field names are part of the API")]
 
@@ -7,7 +7,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_API_VERSION, MAX_DAY_SECONDS, MAX_KIND, MAX_OBJECT_NAME};
-pub use crate::v1alpha1::{MetricAutoscaler, MetricAutoscalerSpec};
 
 /// Settings for scaling a clustered application by one member at a time.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -113,12 +112,4 @@ pub struct Fallback {
     /// them.
     #[schemars(range(min = 1, max = i32::MAX))]
     pub min_replicas: i32,
-}
-
-pub(crate) const fn one() -> i32 {
-    1
-}
-
-pub(crate) const fn fifteen() -> i32 {
-    15
 }

@@ -43,10 +43,8 @@ fn source(metric: &Metric) -> (String, Value) {
         Some(HpaSource::Object(of)) => (of.metric.name.clone(), json!([of.described_object, of.metric])),
         Some(HpaSource::External(of)) => (of.metric.name.clone(), json!(["external", of.metric])),
         None => {
-            let (query, picked) = (
-                metric.query().map(|of| &of.query),
-                metric.prometheus.as_ref().and_then(|of| of.series.as_ref()),
-            );
+            let query = metric.prometheus.as_ref().map(|of| &of.query);
+            let picked = metric.prometheus.as_ref().and_then(|of| of.series.as_ref());
             (
                 "prometheus".to_owned(),
                 picked.map_or(json!(query), |picked| json!([query, picked])),

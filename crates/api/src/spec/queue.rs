@@ -4,20 +4,20 @@ use autoscaler_core::queue::QueuePart;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use super::metric::{SOURCE_MESSAGE, SOURCE_RULE};
-use super::{DataChecks, Metric, PrometheusMetric};
+use super::query::{SOURCE_MESSAGE, SOURCE_RULE};
+use super::{DataChecks, Metric};
 use crate::limits::{MAX_DAY_SECONDS, MAX_JOBS_PER_REPLICA, MAX_QUERY, MAX_SOURCE_NAME};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing};
 
-pub(crate) const FORMS: &str = "a queue has one of two forms: waiting and running, optionally with completed and \
+pub(crate) const QUEUE_FORMS: &str = "a queue has one of two forms: waiting and running, optionally with completed and \
     jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom";
 
 /// The queries and settings that size a pool of queue workers.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)")
-    .message(FORMS))]
+    .message(QUEUE_FORMS))]
 pub struct Queue {
     /// A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have
     /// fetched but not finished.
@@ -115,18 +115,12 @@ impl Queue {
 
     /// Returns a metric with the settings that apply to one of the queries.
     pub(super) fn metric(&self, part: QueuePart, query: &str) -> Metric {
-        let query = PrometheusQuery {
-            query: query.to_owned(),
-            max_sample_age_seconds: None,
-            look_back_seconds: None,
-            per_pod: None,
-        };
         let is_waiting = part == QueuePart::Waiting;
         Metric {
-            prometheus: Some(PrometheusMetric {
-                query,
+            prometheus: Some(PrometheusQuery {
+                query: query.to_owned(),
                 source: self.source.clone(),
-                series: None,
+                ..PrometheusQuery::default()
             }),
             target: Some(MetricTarget {
                 value: None,

@@ -3,10 +3,12 @@
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{Policy, Replicas, Seconds, TargetKind};
+use kube::ResourceExt;
+use kube::core::DynamicObject;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::*;
+use crate::{Spec, SpecError};
 
 fn object(spec: &Value) -> DynamicObject {
     serde_json::from_value(json!({
@@ -137,7 +139,7 @@ fn exported_v1_hpa_is_rejected_if_its_metrics_are_in_an_annotation() {
     let mut exported = object(&json!(spec_with(json!({})).unwrap()));
     exported
         .annotations_mut()
-        .insert(METRICS_OF_V1.to_owned(), "[]".to_owned());
+        .insert("autoscaling.alpha.kubernetes.io/metrics".to_owned(), "[]".to_owned());
     let error = Spec::parse(&exported).spec.unwrap_err().to_string();
     assert!(error.ends_with("kubectl get hpa.v2.autoscaling"), "{error}");
 }

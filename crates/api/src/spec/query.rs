@@ -1,64 +1,29 @@
-//! One metric of a `v1alpha1` `MetricAutoscaler`: its query and its target value.
+//! The PromQL query of a metric, its target value, and the treatment of an unusable result.
+
+use std::collections::BTreeMap;
 
 use autoscaler_core::Seconds;
 use kube::KubeSchema;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use crate::IntOrQuantity;
-use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_METRIC_NAME, MAX_QUERY};
+use crate::limits::{
+    MAX_DAY_SECONDS, MAX_LABEL_NAME, MAX_LABEL_VALUE, MAX_QUERY, MAX_SELECTOR_ENTRIES, MAX_SOURCE_NAME,
+};
 use crate::quantity::{POSITIVE_MESSAGE, POSITIVE_RULE};
 
-/// A metric to scale on: its source and its target value.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-#[x_kube(validation = Rule::new("has(self.prometheus)").message("a metric needs a source: set prometheus.query"))]
-#[x_kube(validation = Rule::new("!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)")
-    .message("with perPod, set target.averageValue: the target value for each pod"))]
-pub struct Metric {
-    /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
-    /// label of at most 63 characters, such as publish-rate.
-    #[schemars(length(max = MAX_METRIC_NAME))]
-    #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
-        .message("name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"))]
-    pub name: String,
+pub(super) const SOURCE_RULE: &str = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
+pub(super) const SOURCE_MESSAGE: &str =
+    "must be the name that the administrator has given a source, such as team-a, and not a URL";
 
-    /// The PromQL query that returns the metric's value. Required.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub prometheus: Option<PrometheusQuery>,
-
-    /// The target value of the metric. Set exactly one of value and averageValue.
-    pub target: MetricTarget,
-
-    /// How to treat a query result with no series. Default Hold.
-    ///
-    /// Hold: the load is unknown, so the target does not scale down.
-    ///
-    /// Zero: there is no load. This applies only if Prometheus has been responding, and has had an up series, for the
-    /// query's whole lookback (see lookBackSeconds). It does not apply while a scrape target that supplied the query's
-    /// series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops
-    /// looks like no load.
-    ///
-    /// Ignore: the decision is made without this metric.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "WhenMissing")]
-    pub when_missing: Option<WhenMissing>,
-
-    /// How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as
-    /// load: it blocks scaling down, and keeps the last replica.
-    ///
-    /// Hold: the load is unknown, so the target does not scale down.
-    ///
-    /// Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector
-    /// of the query has fresh series, no up series is needed.
-    #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "WhenNan")]
-    pub when_nan: Option<WhenNan>,
-}
+pub(crate) const SERIES_OR_PER_POD: &str =
+    "set series or perPod, not both: perPod picks the series of the target's pods by itself";
 
 /// A PromQL query that returns one number, or one number for each pod.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
+#[x_kube(validation = Rule::new("!has(self.series) || size(self.series) == 0 || !has(self.perPod)").message(SERIES_OR_PER_POD))]
 pub struct PrometheusQuery {
     /// The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series.
     /// If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose
@@ -95,6 +60,32 @@ pub struct PrometheusQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PerPod")]
     pub per_pod: Option<PerPod>,
+
+    /// Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use
+    /// each. Without this field, the operator queries the source named default: the Prometheus that it was installed
+    /// with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
+    #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
+    pub source: Option<String>,
+
+    /// Labels that select one series from a result that has many. All autoscalers with the same query then share one
+    /// request. They also share the checks of the data's age and coverage. Without this field, the query must return
+    /// one series.
+    ///
+    /// Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::omit::none_if_empty")]
+    #[schemars(schema_with = "labels")]
+    pub series: Option<BTreeMap<String, String>>,
+}
+
+fn labels(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "maxProperties": MAX_SELECTOR_ENTRIES,
+        "additionalProperties": {"type": "string", "maxLength": MAX_LABEL_VALUE},
+    })
 }
 
 /// The labels that identify the pod of a series.

@@ -1,13 +1,11 @@
-//! One metric of a `v1beta1` `MetricAutoscaler`: a PromQL query, or any metric type of `autoscaling/v2`.
-
-use std::collections::BTreeMap;
+//! One metric of a `MetricAutoscaler`: a PromQL query, or any metric type of `autoscaling/v2`.
 
 use kube::KubeSchema;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, ObjectMetric, PodsMetric, ResourceMetric};
-use crate::limits::{MAX_DAY_SECONDS, MAX_LABEL_VALUE, MAX_METRIC_NAME, MAX_SELECTOR_ENTRIES, MAX_SOURCE_NAME};
+use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 use crate::{IntOrQuantity, MetricTarget, PrometheusQuery, WhenMissing, WhenNan};
 
@@ -59,8 +57,8 @@ pub struct Metric {
 
     /// A PromQL query. Set target next to prometheus, not inside it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "PrometheusMetric")]
-    pub prometheus: Option<PrometheusMetric>,
+    #[schemars(with = "PrometheusQuery")]
+    pub prometheus: Option<PrometheusQuery>,
 
     /// CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests.
     /// averageValue compares their average usage with a quantity.
@@ -165,52 +163,12 @@ pub enum DataChecks {
     Disabled,
 }
 
-pub(super) const SOURCE_RULE: &str = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
-pub(super) const SOURCE_MESSAGE: &str =
-    "must be the name that the administrator has given a source, such as team-a, and not a URL";
-
-pub(crate) const SERIES_OR_PER_POD: &str =
-    "set series or perPod, not both: perPod picks the series of the target's pods by itself";
-
-/// A PromQL query, the source to send it to, and the series of the result to read.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[x_kube(validation = Rule::new("!has(self.series) || size(self.series) == 0 || !has(self.perPod)").message(SERIES_OR_PER_POD))]
-pub struct PrometheusMetric {
-    /// The fields that `v1alpha1` has too.
-    #[serde(flatten)]
-    pub query: PrometheusQuery,
-
-    /// Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use
-    /// each. Without this field, the operator queries the source named default: the Prometheus that it was installed
-    /// with.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
-    #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
-    pub source: Option<String>,
-
-    /// Labels that select one series from a result that has many. All autoscalers with the same query then share one
-    /// request. They also share the checks of the data's age and coverage. Without this field, the query must return
-    /// one series.
-    ///
-    /// Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::omit::none_if_empty")]
-    #[schemars(schema_with = "labels")]
-    pub series: Option<BTreeMap<String, String>>,
-}
-
-fn labels(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({
-        "type": "object",
-        "maxProperties": MAX_SELECTOR_ENTRIES,
-        "additionalProperties": {"type": "string", "maxLength": MAX_LABEL_VALUE},
-    })
-}
-
 impl Metric {
     /// Returns whether the metric is a single number, which can exist while the target has no pods.
     pub(crate) fn has_value_without_pods(&self) -> bool {
-        self.query().is_some_and(|query| query.per_pod.is_none()) || self.external.is_some() || self.object.is_some()
+        self.prometheus.as_ref().is_some_and(|query| query.per_pod.is_none())
+            || self.external.is_some()
+            || self.object.is_some()
     }
 
     /// Returns why this metric cannot have a forecast, or `None` if it can. Only a total that does not depend on the
@@ -221,18 +179,13 @@ impl Metric {
         };
         if self.target.as_ref().is_none_or(|target| target.average_value.is_none()) {
             Some("its target is a value, which depends on the replica count")
-        } else if prometheus.query.per_pod.is_some() {
+        } else if prometheus.per_pod.is_some() {
             Some("it has perPod, and the load of one pod depends on the replica count")
         } else if prometheus.series.is_some() {
             Some("it has series, and the history of all of its query's series would be too large")
         } else {
             None
         }
-    }
-
-    /// Returns the metric's PromQL query, if it has one.
-    pub fn query(&self) -> Option<&PrometheusQuery> {
-        self.prometheus.as_ref().map(|prometheus| &prometheus.query)
     }
 
     /// Returns false if the user has disabled the data checks.
@@ -261,30 +214,6 @@ impl Metric {
         let name = "cpu".to_owned();
         Self {
             resource: Some(ResourceMetric { name, target }),
-            ..Self::default()
-        }
-    }
-}
-
-impl From<crate::Metric> for Metric {
-    fn from(older: crate::Metric) -> Self {
-        let crate::Metric {
-            name,
-            prometheus,
-            target,
-            when_missing,
-            when_nan,
-        } = older;
-        Self {
-            name: Some(name),
-            target: prometheus.is_some().then_some(target),
-            prometheus: prometheus.map(|query| PrometheusMetric {
-                query,
-                source: None,
-                series: None,
-            }),
-            when_missing,
-            when_nan,
             ..Self::default()
         }
     }
