@@ -3,104 +3,52 @@
 //! [`reason`] has the table of all reasons. Where the HPA has a condition type or a reason with the same meaning, its
 //! name is reused (`pkg/controller/podautoscaler/horizontal.go`).
 
-pub mod feature;
 pub mod reason;
 
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::{Failure, FailureClass, Reading};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
-use self::feature::FeatureCondition;
 use crate::status::{MAX_CONDITION_MESSAGE, Status};
 
-/// The type of a status condition. The variants are in the order in which the status lists them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// The type of a status condition. The variants are in the order in which the status lists them, and their doc comments
+/// are the text of the reference.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, EnumMessage, EnumString, IntoStaticStr, VariantArray,
+)]
 pub enum ConditionType {
-    /// The spec is valid, the target exists, and no other autoscaler scales it. With `readyPolicy: RequireMetrics`, at
-    /// least one metric must also be usable. Normally True. `kubectl wait`, Helm 4, Argo CD and Flux check this
-    /// condition.
+    /// The spec is valid, the target exists, and nothing else scales it. With readyPolicy: RequireMetrics, at least one
+    /// metric must also be usable, except during a pause. Only then does Ready have the reason of an unusable metric.
     Ready,
-    /// The operator computes the replica count from the metrics. Normally True.
+    /// The operator computes the number of replicas from the metrics.
     ScalingActive,
-    /// The operator can read and write the target's replicas. Normally True.
+    /// The operator can read and write the replicas of the target.
     AbleToScale,
-    /// The replica count differs from what the metrics recommend, for example because of a bound, a policy or a data
-    /// check. Normally False, but True is often not a fault.
+    /// The replica count differs from what the metrics recommend, and a normal stabilization window is not the cause.
+    /// This is often not a fault.
     ScalingLimited,
-    /// Every cluster member responds, and all report the same member list. Normally True. Set only with
-    /// `spec.membership`.
+    /// With `spec.membership`: every member responds, and lists exactly the members that have pods.
     MembershipHealthy,
-    /// No member is joining or leaving. Normally True, and False during scaling. Set only with `spec.membership`.
+    /// With `spec.membership`: no member is leaving or joining. It is False during every scale-up and scale-down.
     MembershipStable,
-}
-
-impl ConditionType {
-    /// All condition types, in the order in which the status lists them.
-    pub const ALL: [Self; 6] = [
-        Self::Ready,
-        Self::ScalingActive,
-        Self::AbleToScale,
-        Self::ScalingLimited,
-        Self::MembershipHealthy,
-        Self::MembershipStable,
-    ];
-
-    /// The condition types that every autoscaler has, with or without `spec.membership`.
-    pub const OF_ALL: [Self; 4] = [
-        Self::Ready,
-        Self::ScalingActive,
-        Self::AbleToScale,
-        Self::ScalingLimited,
-    ];
-
-    /// Returns the value of the condition's `type` field.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Ready => "Ready",
-            Self::ScalingActive => "ScalingActive",
-            Self::AbleToScale => "AbleToScale",
-            Self::ScalingLimited => "ScalingLimited",
-            Self::MembershipHealthy => "MembershipHealthy",
-            Self::MembershipStable => "MembershipStable",
-        }
-    }
-
-    /// Returns the description of the condition for the reference documentation.
-    pub const fn meaning(self) -> &'static str {
-        match self {
-            Self::Ready => {
-                "The spec is valid, the target exists, and nothing else scales it. With readyPolicy: RequireMetrics, at least one metric must also be usable, except during a pause. Only then does Ready have the reason of an unusable metric."
-            }
-            Self::ScalingActive => "The operator computes the number of replicas from the metrics.",
-            Self::AbleToScale => "The operator can read and write the replicas of the target.",
-            Self::ScalingLimited => {
-                "The replica count differs from what the metrics recommend, and a normal stabilization window is not the cause. This is often not a fault."
-            }
-            Self::MembershipHealthy => {
-                "With `spec.membership`: every member responds, and lists exactly the members that have pods."
-            }
-            Self::MembershipStable => {
-                "With `spec.membership`: no member is leaving or joining. It is False during every scale-up and scale-down."
-            }
-        }
-    }
-
-    /// Returns the status that the condition has on a healthy autoscaler.
-    pub const fn good(self) -> ConditionStatus {
-        match self {
-            Self::Ready
-            | Self::ScalingActive
-            | Self::AbleToScale
-            | Self::MembershipHealthy
-            | Self::MembershipStable => ConditionStatus::True,
-            Self::ScalingLimited => ConditionStatus::False,
-        }
-    }
+    /// With `spec.schedules` or `spec.timeZone`: the time zone and all schedules are valid.
+    SchedulesValid,
+    /// With `spec.forecast`: every metric that can have a forecast has one.
+    ForecastAvailable,
+    /// With `spec.busyPods`: the operator knows which pods are busy, and can mark pods.
+    AbleToSelectPods,
+    /// With `spec.maxReplicasFrom`: its query works.
+    ReplicaCapAvailable,
+    /// With `spec.rebalance`: the operator can spread clients over the members.
+    AbleToRebalance,
+    /// No other writer keeps resetting the replica count. Present only while it is False.
+    ReplicasKept,
 }
 
 /// The status of a condition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 pub enum ConditionStatus {
     /// The condition holds.
     True,
@@ -111,92 +59,84 @@ pub enum ConditionStatus {
 }
 
 impl ConditionStatus {
-    /// Returns the value of the condition's `status` field.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::True => "True",
-            Self::False => "False",
-            Self::Unknown => "Unknown",
-        }
+    /// Returns the name in the status.
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 
-/// A newly evaluated condition. [`set_condition`] adds its `lastTransitionTime`.
+/// A newly evaluated condition. Its status follows from the reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verdict {
-    /// The type of the condition.
-    pub condition: ConditionType,
-    /// The status of the condition.
-    pub status: ConditionStatus,
     /// One of the constants in [`reason`].
     pub reason: &'static str,
     /// The human-readable explanation.
     pub message: String,
-    /// The generation of the spec that was evaluated.
-    pub observed_generation: Option<i64>,
 }
 
-/// Adds or replaces a condition, and keeps the list in the order of [`ConditionType`].
-///
-/// `lastTransitionTime` changes only when the status changes, not when only the reason does. The time is cut to whole
-/// seconds, so that the operator's copy equals the one that the API server returns.
-pub fn set_condition(conditions: &mut Vec<Condition>, verdict: Verdict, now: Timestamp) {
-    debug_assert!(
-        reason::is_documented(verdict.condition, verdict.status, verdict.reason),
-        "not in the table of reasons: {verdict:?}"
-    );
-    let Verdict {
-        condition,
-        status,
-        reason,
-        message,
-        observed_generation,
-    } = verdict;
-    put_condition(
-        conditions,
-        condition.as_str(),
-        (status, reason, message),
-        observed_generation,
-        now,
-    );
+impl Verdict {
+    /// Creates a verdict from its fields.
+    pub fn new(reason: &'static str, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self { reason, message }
+    }
 }
 
-fn put_condition(
-    conditions: &mut Vec<Condition>,
-    type_: &str,
-    (status, reason, message): (ConditionStatus, &str, String),
-    observed_generation: Option<i64>,
-    now: Timestamp,
-) {
-    let last = conditions
-        .iter()
-        .position(|present| present.type_ == type_)
-        .map(|at| conditions.remove(at));
-    let last_transition_time = match last {
-        Some(last) if last.status == status.as_str() => last.last_transition_time,
-        Some(_) | None => Time(whole_seconds(now)),
-    };
-    let rank = |type_: &str| {
-        let features = FeatureCondition::ALL.iter().map(|of| of.as_str());
-        let mut all = ConditionType::ALL
-            .map(ConditionType::as_str)
-            .into_iter()
-            .chain(features);
-        all.position(|of| of == type_).unwrap_or(usize::MAX)
-    };
-    let place = conditions
-        .iter()
-        .position(|present| rank(&present.type_) > rank(type_))
-        .unwrap_or(conditions.len());
-    let condition = Condition {
-        last_transition_time,
-        message: clip(message, MAX_CONDITION_MESSAGE),
-        observed_generation,
-        reason: reason.to_owned(),
-        status: status.as_str().to_owned(),
-        type_: type_.to_owned(),
-    };
-    conditions.insert(place, condition);
+impl ConditionType {
+    /// The condition types that every autoscaler has.
+    pub const OF_ALL: [Self; 4] = [
+        Self::Ready,
+        Self::ScalingActive,
+        Self::AbleToScale,
+        Self::ScalingLimited,
+    ];
+
+    /// Returns the name in the status.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
+    /// Returns the status that the condition has on a healthy autoscaler.
+    pub fn good(self) -> ConditionStatus {
+        if self == Self::ScalingLimited {
+            ConditionStatus::False
+        } else {
+            ConditionStatus::True
+        }
+    }
+
+    /// Returns the condition of this type.
+    pub fn find(self, conditions: &[Condition]) -> Option<&Condition> {
+        conditions.iter().find(|it| it.type_ == self.as_str())
+    }
+
+    /// Sets the condition for a generation of the spec, or removes it if there is no verdict.
+    ///
+    /// `lastTransitionTime` changes only when the status changes, not when only the reason does. The time is cut to
+    /// whole seconds, so that the operator's copy equals the one that the API server returns.
+    pub fn set(self, conditions: &mut Vec<Condition>, verdict: Option<Verdict>, generation: i64, now: Timestamp) {
+        let last = conditions.extract_if(.., |it| it.type_ == self.as_str()).last();
+        let Some(Verdict { reason, message }) = verdict else {
+            return;
+        };
+        let status = reason::status_of(self, reason);
+        debug_assert!(status.is_some(), "not in the table of reasons: {self:?} {reason}");
+        let status = status.unwrap_or(ConditionStatus::Unknown).as_str();
+        let condition = Condition {
+            last_transition_time: match last {
+                Some(last) if last.status == status => last.last_transition_time,
+                Some(_) | None => Time(whole_seconds(now)),
+            },
+            message: clip(message, MAX_CONDITION_MESSAGE),
+            observed_generation: Some(generation),
+            reason: reason.to_owned(),
+            status: status.to_owned(),
+            type_: self.as_str().to_owned(),
+        };
+        // Unknown types stay at the end.
+        let is_earlier = |other: &&Condition| other.type_.parse::<Self>().is_ok_and(|other| other < self);
+        conditions.insert(conditions.iter().take_while(is_earlier).count(), condition);
+    }
 }
 
 /// Returns the condition reason for a reading, or `None` if the reading is fresh.
@@ -265,8 +205,7 @@ impl Status {
     /// Returns the generation of the spec that the operator has last evaluated. `Ready` has it while
     /// `observedGeneration` is still delayed (R21).
     pub fn evaluated_generation(&self) -> Option<i64> {
-        let mut conditions = self.conditions.iter();
-        let ready = conditions.find(|it| it.type_ == ConditionType::Ready.as_str());
+        let ready = ConditionType::Ready.find(&self.conditions);
         ready.and_then(|it| it.observed_generation).or(self.observed_generation)
     }
 }

@@ -1,7 +1,6 @@
 //! Condenses an autoscaler's status for `why` and `list`, with the worst problem first. All explanations of scaling
 //! come from the operator.
 
-use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
 use autoscaler_api::status::{QUERY_LOOKS_WRONG, Summary, without_repeats};
 use autoscaler_api::{MetricStatus, Status};
@@ -224,7 +223,7 @@ fn problems(status: &Status, now: Timestamp) -> Vec<Problem> {
             add(rank, &condition.reason, &condition.message);
         }
     }
-    let is_feature = |type_: &str| FeatureCondition::ALL.iter().any(|of| of.as_str() == type_);
+    let is_feature = |type_: &str| type_.parse::<ConditionType>().is_ok_and(|of| !CONDITIONS.contains(&of));
     for condition in &status.conditions {
         if is_feature(&condition.type_) && condition.status == "False" {
             add(CONDITIONS.len(), &condition.reason, &condition.message);

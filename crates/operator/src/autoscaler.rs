@@ -101,15 +101,18 @@ impl Autoscaler {
         // would not know about the gap (R16).
         let is_write_pending = memory.history.uncertain_since == Some(now);
         let mut membership = MembershipState::from_status(status);
-        membership.begin_term(epoch);
+        membership.current.begin_term(epoch);
         let has_no_status = lost || status.observed_generation.is_none();
-        if has_no_status && !membership.is_busy() && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS {
-            membership.record_status_loss(clock.boot());
+        if has_no_status
+            && !membership.current.is_busy()
+            && now.duration_since(snapshot.created) > MAX_AGE_WITHOUT_STATUS
+        {
+            membership.pods.record_status_loss(clock.boot());
         }
         let summary = Summary::parse(status.summary.as_deref().unwrap_or_default());
         // A leader releases the Lease only after all its writes have ended.
         if continuity == Continuity::Broken {
-            memory.unconfirmed = membership.unconfirmed_write(&summary, now);
+            memory.unconfirmed = membership.current.unconfirmed_write(&summary, now);
         }
         let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
         if status.evaluated_generation() != Some(snapshot.generation) {
@@ -290,7 +293,7 @@ impl Autoscaler {
     /// progress.
     pub(crate) fn has_members(&self) -> bool {
         let spec = self.snapshot.spec();
-        spec.is_some_and(|spec| spec.membership.is_some()) || self.membership.is_busy()
+        spec.is_some_and(|spec| spec.membership.is_some()) || self.membership.current.is_busy()
     }
 }
 

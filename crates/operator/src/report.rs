@@ -154,7 +154,12 @@ fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
 
 fn log_changes(snapshot: &Snapshot, membership: &MembershipState, changes: &[ConditionChange]) {
     let Snapshot { namespace, name, .. } = snapshot;
-    for event in membership.report().into_iter().flat_map(|report| &report.events) {
+    for event in membership
+        .report
+        .as_deref()
+        .into_iter()
+        .flat_map(|report| &report.events)
+    {
         tracing::info!(%namespace, %name, what = event.note(), "members");
     }
     for change in changes {
@@ -198,7 +203,7 @@ pub(crate) fn name(snapshot: &Snapshot) -> ObjectName {
 }
 
 fn operation(membership: &MembershipState) -> Option<OperationGauge> {
-    membership.operation().map(|operation| OperationGauge {
+    membership.current.get().map(|operation| OperationGauge {
         kind: operation.work.kind(),
         phase: operation.work.phase(),
         began: operation.started,
@@ -284,15 +289,18 @@ fn events(membership: &mut MembershipState, changes: &[ConditionChange]) -> Vec<
     let important = changes.iter().filter(|change| change.causes_event);
     let of_conditions =
         important.map(|change| EventNote::condition(change.good, change.reason.clone(), change.message.clone()));
-    let for_members = membership.take_events();
-    for_members.into_iter().chain(of_conditions).collect()
+    let for_members = membership
+        .report
+        .iter_mut()
+        .flat_map(|report| std::mem::take(&mut report.events));
+    for_members.chain(of_conditions).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use autoscaler_api::conditions::{ConditionStatus, ConditionType, Verdict, reason, set_condition};
+    use autoscaler_api::conditions::{ConditionType, Verdict, reason};
     use prometheus_client::encoding::text::encode;
 
     use super::*;
@@ -311,16 +319,10 @@ mod tests {
         let (mut autoscaler, _newest) = server.create("web", &context.clock);
         let (name, uid) = (name(&autoscaler.snapshot), autoscaler.snapshot.uid.clone());
         context.metrics.show(name, &uid, Gauges::default(), Vec::new(), None);
-        let verdict = Verdict {
-            condition: ConditionType::AbleToScale,
-            status: ConditionStatus::True,
-            reason: reason::READY_FOR_NEW_SCALE,
-            message: "any message".to_owned(),
-            observed_generation: None,
-        };
+        let verdict = Verdict::new(reason::READY_FOR_NEW_SCALE, "any message");
         let now = autoscaler.now(&context.clock);
         let mut status = Status::default();
-        set_condition(&mut status.conditions, verdict, now);
+        ConditionType::AbleToScale.set(&mut status.conditions, Some(verdict), 1, now);
         autoscaler.status.keep(&status);
         report_membership_check(&context, &mut autoscaler).await;
         let mut shown = String::new();

@@ -1,11 +1,11 @@
 //! The table of all condition reasons, each with its conditions, its meaning and the action to take.
 //!
-//! The constants, `docs/reference/reasons.md` and the check in [`set_condition`](super::set_condition) are all derived
-//! from this table.
+//! The constants, the status of each condition, and `docs/reference/reasons.md` are all derived from this table.
 
 use super::ConditionStatus::{self, False, True, Unknown};
 use super::ConditionType::{
-    self, AbleToScale, MembershipHealthy, MembershipStable, Ready, ScalingActive, ScalingLimited,
+    self, AbleToRebalance, AbleToScale, AbleToSelectPods, ForecastAvailable, MembershipHealthy, MembershipStable,
+    Ready, ReplicaCapAvailable, ReplicasKept, ScalingActive, ScalingLimited, SchedulesValid,
 };
 
 /// One row of the table of reasons.
@@ -144,11 +144,11 @@ pub const EVENTS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Returns whether the table allows `reason` for this condition type and status.
-pub fn is_documented(condition: ConditionType, status: ConditionStatus, reason: &str) -> bool {
-    TABLE
-        .iter()
-        .any(|entry| entry.reason == reason && entry.stands_in.contains(&(condition, status)))
+/// Returns the status that a condition has with this reason, or `None` if it cannot have the reason.
+pub fn status_of(condition: ConditionType, reason: &str) -> Option<ConditionStatus> {
+    let entry = TABLE.iter().find(|entry| entry.reason == reason)?;
+    let (_, status) = entry.stands_in.iter().find(|(it, _)| *it == condition)?;
+    Some(*status)
 }
 
 /// The conditions of an autoscaler that cannot compute a replica count.
@@ -318,7 +318,7 @@ reasons! {
     INVALID_SPEC = "InvalidSpec", CANNOT_DECIDE,
         "Correct the field. If the API server accepted the value, the installed CustomResourceDefinition is older than \
          the operator: apply the newer one.";
-    /// The installed CustomResourceDefinition lacks a field that the operator writes.
+    /// The installed CustomResourceDefinition lacks a status field without which scaling is not safe.
     OUTDATED_DEFINITION = "OutdatedDefinition", CANNOT_DECIDE,
         "Apply the CustomResourceDefinition of this version of the operator. The operator tries again within five \
          minutes, or at the next evaluation if that is later.";
@@ -523,4 +523,70 @@ reasons! {
     METRIC_PARTIAL = "MetricPartial", CANNOT_DECIDE, "Check the Targets page of Prometheus for endpoints that are not scraped.";
     /// This version of the operator does not know this kind of metric.
     UNKNOWN_METRIC_KIND = "UnknownMetricKind", CANNOT_DECIDE, "Upgrade the operator, or remove the metric.";
+
+    // The optional features. The autoscaler goes on scaling while one of their conditions is False.
+
+    /// The time zone and all schedules are valid.
+    VALID_SCHEDULES = "ValidSchedules", &[(SchedulesValid, True)], "";
+    /// The time zone is unknown, a schedule has a malformed time, day or date, or a scheduled bound can have no effect.
+    /// The metrics and the valid schedules go on scaling.
+    INVALID_SCHEDULE = "InvalidSchedule", &[(SchedulesValid, False)],
+        "Correct the field that the message names.";
+    /// The forecast is in use. The summary explains it.
+    FORECAST_COMPUTED = "ForecastComputed", &[(ForecastAvailable, True)], "";
+    /// The operator is fetching the last seven days of a query, after its start or an edit.
+    LOADING_HISTORY = "LoadingHistory", &[(ForecastAvailable, Unknown)],
+        "Wait. The operator fetches one day at a time, and sends at most one range query at a time for each namespace and source.";
+    /// A range query for the history failed. The operator retries it with a delay that grows to 15 minutes, or to 12
+    /// hours if the query is too large or too slow for the source.
+    HISTORY_QUERY_FAILED = "HistoryQueryFailed", &[(ForecastAvailable, False)],
+        "Run the query over one day in steps of one minute. If it takes more than 60 seconds or loads too many samples, use a recording rule.";
+    /// Fewer than two of the last seven days have data for this time of day, or the metric has no current value.
+    NOT_ENOUGH_HISTORY = "NotEnoughHistory", &[(ForecastAvailable, False)],
+        "Wait for two days of data. Check the retention of the source.";
+    /// No metric can have a forecast. The message says why for each.
+    NO_FORECASTABLE_METRIC = "NoForecastableMetric", &[(ForecastAvailable, False)],
+        "Add a query of the total load with `averageValue`, as docs/guide/forecast.md shows.";
+    /// The last query for busy pods worked, and so did the last attempt to mark a pod.
+    IDLE_PODS_FIRST = "IdlePodsFirst", &[(AbleToSelectPods, True)], "";
+    /// The query for busy pods has no usable result, or the pods cannot be listed. All pods count as busy.
+    BUSY_PODS_UNKNOWN = "BusyPodsUnknown", &[(AbleToSelectPods, False)],
+        "Run the query. It must return one series for each pod, with the labels `namespace` and `pod`.";
+    /// The operator cannot set the deletion cost of a pod. A scale-down then waits until all pods are idle, or until
+    /// the longest wait is over.
+    CANNOT_MARK_PODS = "CannotMarkPods", &[(AbleToSelectPods, False)],
+        "Grant the RBAC permission that the message names, or read the API server's message.";
+    /// Another writer has replaced the deletion cost that the operator had set.
+    DELETION_COST_OVERWRITTEN = "DeletionCostOverwritten", &[(AbleToSelectPods, False)],
+        "Exclude the workload from the other tool that sets deletion costs.";
+    /// The query returns a cap.
+    CAP_COMPUTED = "CapComputed", &[(ReplicaCapAvailable, True)], "";
+    /// The query's result is empty or +Inf, so no cap applies.
+    NO_CAP = "NoCap", &[(ReplicaCapAvailable, True)],
+        "If you expect a cap, check the query's names and labels.";
+    /// The query failed, or its data is stale or incomplete. The cap causes no scale-down. Without a new result, it
+    /// ends after five minutes.
+    CAP_QUERY_FAILED = "CapQueryFailed", &[(ReplicaCapAvailable, False)],
+        "Run the query. It must return one number.";
+    /// The operator moves clients once a scale-up has ended, if the load still needs a new member.
+    WAITING_FOR_SCALE_UP = "WaitingForScaleUp", &[(AbleToRebalance, True)], "";
+    /// The clients may be spread unevenly. A rebalance starts once the cluster has been steady for three minutes.
+    /// Restarts of members cause at most one an hour.
+    REBALANCE_PENDING = "RebalancePending", &[(AbleToRebalance, True)], "";
+    /// The operator is disconnecting clients of the fullest member, or waiting for them to reconnect.
+    REBALANCING = "Rebalancing", &[(AbleToRebalance, True)], "";
+    /// At the end of the last rebalance, every member had 0.5 to 1.2 times the mean number of connections.
+    CLIENTS_BALANCED = "ClientsBalanced", &[(AbleToRebalance, True)], "";
+    /// The last rebalance ended before the connections were balanced. It is not repeated, and this reason stays until a
+    /// member leaves, joins or restarts.
+    REBALANCE_STOPPED = "RebalanceStopped", &[(AbleToRebalance, False)],
+        "Fix the cause that the message names. To start another rebalance, remove `spec.rebalance` and add it again.";
+    /// The profile has no requests that move clients. Members still leave and join.
+    REBALANCE_NOT_SUPPORTED = "RebalanceNotSupported", &[(AbleToRebalance, False)],
+        "Add `spec.rebalance` to the MembershipProfile, or remove it from the autoscaler.";
+    /// A deployment tool has reset the replicas to the same count twice within a day, or another writer has undone two
+    /// changes within ten minutes. The operator corrects each reset. The condition ends once the next reset is 15
+    /// minutes overdue.
+    REPEATED_RESETS = "RepeatedResets", &[(ReplicasKept, False)],
+        "Remove `replicas` from the tool that the message names, as docs/guide/gitops.md shows. To end the condition at once, then pause the autoscaler briefly.";
 }

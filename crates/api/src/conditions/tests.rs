@@ -1,4 +1,4 @@
-//! Tests of `set_condition`, and of the completeness of the table of reasons.
+//! Tests of `ConditionType::set`, and of the completeness of the table of reasons.
 
 use std::collections::BTreeSet;
 
@@ -9,25 +9,19 @@ fn at(time: &str) -> Timestamp {
     time.parse().unwrap()
 }
 
-fn verdict(condition: ConditionType, status: ConditionStatus, reason: &'static str) -> Verdict {
-    Verdict {
-        condition,
-        status,
-        reason,
-        message: "because".to_owned(),
-        observed_generation: Some(3),
-    }
+fn set(conditions: &mut Vec<Condition>, condition: ConditionType, reason: &'static str, time: &str) {
+    condition.set(conditions, Some(Verdict::new(reason, "because")), 3, at(time));
 }
 
 #[test]
 fn transition_time_changes_with_status_but_not_with_reason() {
     let mut conditions = Vec::new();
-    let ready = |status, reason| verdict(ConditionType::Ready, status, reason);
 
-    set_condition(
+    set(
         &mut conditions,
-        ready(ConditionStatus::True, reason::VALID_METRIC_FOUND),
-        at("2026-11-22T10:00:00.7Z"),
+        ConditionType::Ready,
+        reason::VALID_METRIC_FOUND,
+        "2026-11-22T10:00:00.7Z",
     );
     let first = conditions[0].last_transition_time.clone();
     assert_eq!(
@@ -36,18 +30,20 @@ fn transition_time_changes_with_status_but_not_with_reason() {
         "the time has whole seconds, like the API server's copy"
     );
 
-    set_condition(
+    set(
         &mut conditions,
-        ready(ConditionStatus::True, reason::PAUSED),
-        at("2026-11-22T10:05:00Z"),
+        ConditionType::Ready,
+        reason::PAUSED,
+        "2026-11-22T10:05:00Z",
     );
     assert_eq!((conditions.len(), conditions[0].reason.as_str()), (1, "Paused"));
     assert_eq!(conditions[0].last_transition_time, first);
 
-    set_condition(
+    set(
         &mut conditions,
-        ready(ConditionStatus::False, reason::TARGET_NOT_FOUND),
-        at("2026-11-22T10:06:00Z"),
+        ConditionType::Ready,
+        reason::TARGET_NOT_FOUND,
+        "2026-11-22T10:06:00Z",
     );
     assert_eq!(conditions[0].last_transition_time, Time(at("2026-11-22T10:06:00Z")));
     assert_eq!(conditions[0].observed_generation, Some(3));
@@ -65,30 +61,14 @@ fn set_condition_sorts_conditions_by_type_and_keeps_unknown_types() {
         type_: "Foreign".to_owned(),
     };
     let mut conditions = vec![foreign];
-    for (condition, status, reason) in [
-        (
-            ConditionType::ScalingLimited,
-            ConditionStatus::False,
-            reason::DESIRED_WITHIN_RANGE,
-        ),
-        (ConditionType::Ready, ConditionStatus::True, reason::VALID_METRIC_FOUND),
-        (
-            ConditionType::AbleToScale,
-            ConditionStatus::True,
-            reason::READY_FOR_NEW_SCALE,
-        ),
-        (
-            ConditionType::ScalingActive,
-            ConditionStatus::True,
-            reason::VALID_METRIC_FOUND,
-        ),
-        (
-            ConditionType::ScalingLimited,
-            ConditionStatus::True,
-            reason::COOLING_DOWN,
-        ),
+    for (condition, reason) in [
+        (ConditionType::ScalingLimited, reason::DESIRED_WITHIN_RANGE),
+        (ConditionType::Ready, reason::VALID_METRIC_FOUND),
+        (ConditionType::AbleToScale, reason::READY_FOR_NEW_SCALE),
+        (ConditionType::ScalingActive, reason::VALID_METRIC_FOUND),
+        (ConditionType::ScalingLimited, reason::COOLING_DOWN),
     ] {
-        set_condition(&mut conditions, verdict(condition, status, reason), now);
+        set(&mut conditions, condition, reason, "2026-11-22T10:00:00Z");
     }
     let order: Vec<&str> = conditions.iter().map(|condition| condition.type_.as_str()).collect();
     assert_eq!(
@@ -100,9 +80,8 @@ fn set_condition_sorts_conditions_by_type_and_keeps_unknown_types() {
 #[test]
 fn message_over_the_schema_limit_is_truncated() {
     let mut conditions = Vec::new();
-    let mut long = verdict(ConditionType::Ready, ConditionStatus::False, reason::INVALID_SPEC);
-    long.message = "ü".repeat(40_000);
-    set_condition(&mut conditions, long, at("2026-11-22T10:00:00Z"));
+    let long = Verdict::new(reason::INVALID_SPEC, "ü".repeat(40_000));
+    ConditionType::Ready.set(&mut conditions, Some(long), 3, at("2026-11-22T10:00:00Z"));
     assert_eq!(conditions[0].message.chars().count(), MAX_CONDITION_MESSAGE);
     assert!(conditions[0].message.ends_with('…'));
 }
@@ -122,6 +101,14 @@ fn every_reason_has_a_unique_camel_case_name_and_a_description() {
             "{}",
             entry.reason
         );
+        for &(condition, status) in entry.stands_in {
+            assert_eq!(
+                reason::status_of(condition, entry.reason),
+                Some(status),
+                "{}",
+                entry.reason
+            );
+        }
         assert!(!entry.stands_in.is_empty(), "{} belongs to no condition", entry.reason);
         assert!(
             entry.meaning.concat().trim().ends_with('.'),
@@ -142,7 +129,11 @@ fn every_reason_has_a_unique_camel_case_name_and_a_description() {
 
 #[test]
 fn each_condition_has_a_reason_for_true_and_for_false() {
-    for condition in ConditionType::ALL {
+    // `ReplicasKept` is present only while it is False.
+    for &condition in ConditionType::VARIANTS
+        .iter()
+        .filter(|it| **it != ConditionType::ReplicasKept)
+    {
         for status in [ConditionStatus::True, ConditionStatus::False] {
             assert!(
                 TABLE.iter().any(|entry| entry.stands_in.contains(&(condition, status))),

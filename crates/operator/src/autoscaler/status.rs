@@ -4,7 +4,6 @@ use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::Status;
-use autoscaler_api::conditions::ConditionStatus;
 use autoscaler_core::Backoff;
 use flate2::Compression;
 use flate2::bufread::{DeflateDecoder, DeflateEncoder};
@@ -287,9 +286,6 @@ impl StoredStatus {
         }
     }
 }
-
-/// Status, reason and message of one condition.
-pub(crate) type Finding = (ConditionStatus, &'static str, String);
 
 #[cfg(test)]
 mod tests {

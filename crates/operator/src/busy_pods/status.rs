@@ -1,8 +1,7 @@
 //! Reports the state of `spec.busyPods` in the status and in events (R34).
 
 use autoscaler_api::Status;
-use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
-use autoscaler_api::conditions::reason;
+use autoscaler_api::conditions::{ConditionType, Verdict, reason};
 use autoscaler_core::{Seconds, explain};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -22,21 +21,21 @@ pub(crate) fn set_busy_pods(status: &mut Status, autoscaler: &Autoscaler, acted:
         return;
     }
     let verdict = busy_pods.and_then(able_to_select);
-    let generation = Some(autoscaler.snapshot.generation);
-    FeatureCondition::AbleToSelectPods.set(&mut status.conditions, verdict, generation, now);
+    let generation = autoscaler.snapshot.generation;
+    ConditionType::AbleToSelectPods.set(&mut status.conditions, verdict, generation, now);
 }
 
 /// Returns no condition until the query has been sent, which needs a pod.
-fn able_to_select(busy_pods: &BusyPodsState) -> Option<(FeatureReason, String)> {
+fn able_to_select(busy_pods: &BusyPodsState) -> Option<Verdict> {
     let query_problem = &busy_pods.last_query.as_ref()?.problem;
     Some(match (query_problem, busy_pods.patch_error(), &busy_pods.overwritten) {
-        (Some(problem), ..) => (feature::BUSY_PODS_UNKNOWN, problem.clone()),
-        (_, Some(error), _) => (feature::CANNOT_MARK_PODS, error.to_owned()),
-        (.., Some(pod)) => (
-            feature::DELETION_COST_OVERWRITTEN,
+        (Some(problem), ..) => Verdict::new(reason::BUSY_PODS_UNKNOWN, problem.clone()),
+        (_, Some(error), _) => Verdict::new(reason::CANNOT_MARK_PODS, error),
+        (.., Some(pod)) => Verdict::new(
+            reason::DELETION_COST_OVERWRITTEN,
             format!("another writer has replaced the deletion cost that the operator set on pod {pod}"),
         ),
-        (None, None, None) => (feature::IDLE_PODS_FIRST, "the query of busyPods works".to_owned()),
+        (None, None, None) => Verdict::new(reason::IDLE_PODS_FIRST, "the query of busyPods works"),
     })
 }
 

@@ -200,7 +200,7 @@ impl<'a> Worker<'a> {
         if self.panics > 0 || status.is_gone {
             return None;
         }
-        membership.due()
+        membership.checks.due
     }
 
     /// Returns the time of the next evaluation. This is normally the next scheduled time, but later after a panic or an

@@ -76,8 +76,8 @@ pub(crate) async fn observe(
         spec: &autoscaler.spec,
         outdated_crd: autoscaler.status.outdated_crd.as_deref(),
         has_members: autoscaler.has_members(),
-        has_operation: autoscaler.membership.is_busy(),
-        replicas_after_leave: autoscaler.membership.replicas_after_leave(),
+        has_operation: autoscaler.membership.current.is_busy(),
+        replicas_after_leave: autoscaler.membership.current.replicas_after_leave(),
         is_retry,
         now,
     };

@@ -28,10 +28,12 @@ pub(crate) async fn follow_decision(context: &Context, autoscaler: &mut Autoscal
     } else {
         None
     };
-    if autoscaler.membership.is_busy()
+    // An abort keeps the recommendation that it began with.
+    if autoscaler.membership.current.is_busy()
+        && !autoscaler.membership.current.is_aborting()
         && let Some(recommendation) = recommendation_of(acted)
     {
-        autoscaler.membership.record_recommendation(recommendation);
+        autoscaler.membership.execution.recommendation = Some(recommendation.into());
     }
     autoscaler
         .membership
@@ -82,8 +84,8 @@ pub(crate) async fn poll_members_while<T>(
     let before = autoscaler.memory.history.last_replicas;
     let mut response = pin!(stop.run_until_cancelled(response));
     let response = loop {
-        let due = match autoscaler.membership.due() {
-            Some(due) if autoscaler.membership.is_busy() => due,
+        let due = match autoscaler.membership.checks.due {
+            Some(due) if autoscaler.membership.current.is_busy() => due,
             Some(_) | None => break response.await,
         };
         tokio::select! {

@@ -1,7 +1,6 @@
 //! Reports the members in the status, and corrects the messages about a decision where the members, and not that
 //! decision, determine what happens.
 
-use autoscaler_api::conditions::feature::{self, FeatureCondition};
 use autoscaler_api::conditions::{ConditionType, reason};
 use autoscaler_api::status::Summary;
 use autoscaler_api::{Mode, Status};
@@ -13,7 +12,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use crate::autoscaler::Autoscaler;
 use crate::evaluate::decided::Decided;
 use crate::membership::state::MembershipState;
-use crate::report::status::{LIMITED_BY_METRIC, set_conditions};
+use crate::report::status::LIMITED_BY_METRIC;
 
 const CONDITIONS: [ConditionType; 2] = [ConditionType::MembershipHealthy, ConditionType::MembershipStable];
 
@@ -25,21 +24,16 @@ pub(crate) fn set_membership(status: &mut Status, autoscaler: &Autoscaler, now: 
     let Autoscaler {
         membership, snapshot, ..
     } = autoscaler;
-    let conditions = &mut status.conditions;
-    if let Some(report) = membership.report() {
-        let findings = [report.healthy.clone(), report.stable.clone()];
-        set_conditions(conditions, CONDITIONS.into_iter().zip(findings), snapshot, now);
-    } else {
-        conditions.retain(|condition| CONDITIONS.iter().all(|of| of.as_str() != condition.type_));
+    let report = membership.report.as_ref();
+    for (condition, verdict) in [
+        (ConditionType::MembershipHealthy, report.map(|it| it.healthy.clone())),
+        (ConditionType::MembershipStable, report.map(|it| it.stable.clone())),
+        (ConditionType::AbleToRebalance, autoscaler.rebalance.verdict()),
+    ] {
+        condition.set(&mut status.conditions, verdict, snapshot.generation, now);
     }
-    FeatureCondition::AbleToRebalance.set(
-        conditions,
-        autoscaler.rebalance.verdict(),
-        Some(snapshot.generation),
-        now,
-    );
     status.operation = membership.operation_status();
-    status.membership = membership.past().status();
+    status.membership = membership.past.status();
     status.rebalance = membership.rebalances.as_deref().cloned();
 }
 
@@ -51,11 +45,11 @@ pub(crate) fn describe_members(status: &Status, is_blocked: bool) -> Option<&str
     if let Some(found) = status
         .conditions
         .iter()
-        .find(|found| found.reason == feature::REBALANCING.reason)
+        .find(|found| found.reason == reason::REBALANCING)
     {
         return Some(&found.message);
     }
-    let condition = |of: ConditionType| status.conditions.iter().find(|found| found.type_ == of.as_str());
+    let condition = |of: ConditionType| of.find(&status.conditions);
     if condition(ConditionType::ScalingActive)?.status != "True"
         || is_blocked
         || status.desired_replicas == status.current_replicas
@@ -117,12 +111,14 @@ pub(crate) fn correct_for_members(
 /// ignores windows and missing data, and after its commit also the metrics (M5).
 fn leave_contradicts_decision(membership: &MembershipState, Decided { decision, seen, .. }: &Decided) -> bool {
     let is_leave = membership
-        .operation()
+        .current
+        .get()
         .is_some_and(|it| matches!(it.work, Work::Leave(_)));
-    if !is_leave || membership.is_aborting() || seen.mode != Mode::Active {
+    if !is_leave || membership.current.is_aborting() || seen.mode != Mode::Active {
         return false;
     }
     let is_about_to_lower = membership
+        .current
         .replicas_after_leave()
         .is_some_and(|it| it < decision.current);
     decision.desired > decision.current
@@ -138,17 +134,17 @@ fn obstacle(membership: &MembershipState) -> Option<&str> {
         reason::PROFILE_NOT_ACCEPTED,
         reason::CREDENTIAL_MISSING,
     ];
-    let (_, why, cause) = &membership.report()?.healthy;
-    REASONS.contains(why).then_some(cause)
+    let healthy = &membership.report.as_ref()?.healthy;
+    REASONS.contains(&healthy.reason).then_some(&healthy.message)
 }
 
 /// Returns whether a leave can explain incomplete metrics. The leaving pod may turn unready during the drain, and may
 /// stop after the commit while it is still Ready. If the data is incomplete when the leave ends, the warning follows.
 fn leave_explains_missing_data(membership: &MembershipState, decided: &Decided) -> bool {
-    let Some(remaining) = membership.replicas_after_leave() else {
+    let Some(remaining) = membership.current.replicas_after_leave() else {
         return false;
     };
-    let is_committed = !membership.operation().is_some_and(Operation::can_abort);
+    let is_committed = !membership.current.get().is_some_and(Operation::can_abort);
     // If the one unready pod is another member, `MembershipHealthy` reports that.
     (is_committed || decided.seen.target.ready == Some(remaining))
         && !decided

@@ -7,6 +7,7 @@
 //! 2. `member_check` reads the target and its pods from the API server, and queries the members.
 //! 3. `execute` steps the state machine, stores the next step in `status.operation`, and only then performs it. The
 //!    status write is conditional on the resourceVersion.
+//! 4. `report` turns the `Progress` that the step has returned into conditions and events.
 //!
 //! Checks run after each evaluation that needs one, and about once a second during an operation. In steady state they
 //! run every five minutes (M14b).
@@ -24,7 +25,10 @@ mod member_check;
 mod move_clients;
 mod permissions;
 mod pod_warnings;
+mod progress;
 mod rebalance;
+mod report;
+mod send;
 mod takeover;
 mod waits;
 

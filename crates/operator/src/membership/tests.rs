@@ -21,7 +21,7 @@ mod words;
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::reason;
+use autoscaler_api::conditions::{Verdict, reason};
 use autoscaler_core::membership::{Leave, Operation, Work};
 use serde_json::{Value, json};
 
@@ -129,7 +129,7 @@ async fn m15_operation_continued_by_a_newer_leader_is_left_alone() {
             |current| matches!(current, CurrentOperation::Operation(operation) if operation.work == Work::Leave(Leave::Gating)),
         )
         .await;
-    let mut other = cluster.autoscaler.membership.operation().unwrap().clone();
+    let mut other = cluster.autoscaler.membership.current.get().unwrap().clone();
     (other.epoch, other.id) = (9, "theirs".to_owned());
     cluster.server.edit("web", |object| {
         object["status"]["operation"]["record"] = json!(other.encode());
@@ -137,7 +137,7 @@ async fn m15_operation_continued_by_a_newer_leader_is_left_alone() {
     for _ in 0..20 {
         cluster.turn(2).await;
     }
-    assert_eq!(cluster.autoscaler.membership.operation().unwrap().id, "theirs");
+    assert_eq!(cluster.autoscaler.membership.current.get().unwrap().id, "theirs");
     assert!(
         !cluster.server.done().iter().any(|line| is_act(line)),
         "{:#?}",
@@ -220,10 +220,18 @@ async fn m14a_abort_annotation_affects_only_the_operation_that_it_names() {
             |current| matches!(current, CurrentOperation::Operation(operation) if operation.reached == 1),
         )
         .await;
-    let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
+    let id = cluster.autoscaler.membership.current.get().unwrap().id.clone();
     cluster.annotate("abort", "another");
     cluster.turn(2).await;
-    let report = cluster.autoscaler.membership.report().unwrap().stable.2.clone();
+    let report = cluster
+        .autoscaler
+        .membership
+        .report
+        .as_deref()
+        .unwrap()
+        .stable
+        .message
+        .clone();
     assert!(
         report.contains("metricautoscaler.dev/abort: another") && report.contains("ignored"),
         "{report}"
@@ -233,7 +241,8 @@ async fn m14a_abort_annotation_affects_only_the_operation_that_it_names() {
         cluster
             .autoscaler
             .membership
-            .operation()
+            .current
+            .get()
             .is_some_and(Operation::can_abort)
     );
     cluster.annotate("abort", &id);
@@ -241,14 +250,14 @@ async fn m14a_abort_annotation_affects_only_the_operation_that_it_names() {
         .until(2, |current| matches!(current, CurrentOperation::Nothing))
         .await;
     assert_eq!(cluster.members(), [0, 1, 2]);
-    let (_, reason, message) = &cluster.autoscaler.membership.report().unwrap().stable;
+    let Verdict { reason, message } = &cluster.autoscaler.membership.report.as_deref().unwrap().stable;
     assert_eq!(*reason, reason::STABLE, "{message}");
     // The next scale-down waits five minutes (M6), unless the user sets `retry`.
     for _ in 0..60 {
         cluster.turn(2).await;
     }
     assert_eq!(
-        cluster.autoscaler.membership.report().unwrap().stable.1,
+        cluster.autoscaler.membership.report.as_deref().unwrap().stable.reason,
         reason::BACKING_OFF
     );
     cluster.annotate("retry", &id);
@@ -266,7 +275,7 @@ async fn m10_removal_without_a_drain_is_reported_but_starts_no_forget_operation(
     for _ in 0..20 {
         cluster.turn(2).await;
     }
-    let (_, reason, message) = &cluster.autoscaler.membership.report().unwrap().healthy;
+    let Verdict { reason, message } = &cluster.autoscaler.membership.report.as_deref().unwrap().healthy;
     assert_eq!(*reason, reason::UNDRAINED_REMOVAL);
     assert!(
         message.contains("metricautoscaler.dev/forget: VerneMQ@web-2"),
@@ -288,7 +297,7 @@ async fn m16_old_pvc_blocks_a_join_only_if_it_may_hold_data() {
         for _ in 0..20 {
             cluster.turn(3).await;
         }
-        let (_, reason, _) = &cluster.autoscaler.membership.report().unwrap().stable;
+        let Verdict { reason, .. } = &cluster.autoscaler.membership.report.as_deref().unwrap().stable;
         assert_eq!((*reason, cluster.replicas()), (reason::STALE_CLAIM, 2));
     }
     cluster.server.serve(claim, found("Pending", json!({})));
@@ -325,6 +334,13 @@ async fn rejected_scale_write_is_reported_and_retried_at_the_normal_interval() {
     assert!(report.ends_with("HTTP 403: x"), "{report}");
     assert!(!cluster.is_next_check_early());
     // `refused` feeds the condition `AbleToScale` and the alert.
-    let refused = cluster.autoscaler.membership.report().unwrap().refused.as_deref();
+    let refused = cluster
+        .autoscaler
+        .membership
+        .report
+        .as_deref()
+        .unwrap()
+        .refused
+        .as_deref();
     assert!(refused.is_some_and(|why| why.ends_with("HTTP 403: x")), "{refused:?}");
 }

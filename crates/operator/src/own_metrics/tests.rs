@@ -3,6 +3,7 @@ use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{Bounds, FailureClass, History, Limit, LimitCause, Replicas, Trail};
 use jiff::{SignedDuration, Timestamp};
 use prometheus_client::encoding::text::encode;
+use strum::VariantArray;
 
 use super::reference::{
     SERIES_OF_A_METRIC, SERIES_OF_AN_AUTOSCALER, SERIES_WITH_MEMBERSHIP, metric_families, outcomes,
@@ -312,7 +313,10 @@ fn number_of_series_per_autoscaler_matches_the_documented_number() {
         began: Timestamp::UNIX_EPOCH,
     };
     assert_eq!(shown(&ConditionType::OF_ALL, 0, None), SERIES_OF_AN_AUTOSCALER);
-    assert_eq!(shown(&ConditionType::ALL, 0, Some(operation)), SERIES_WITH_MEMBERSHIP);
+    assert_eq!(
+        shown(&ConditionType::VARIANTS[..6], 0, Some(operation)),
+        SERIES_WITH_MEMBERSHIP
+    );
     assert_eq!(
         shown(&ConditionType::OF_ALL, 5, None),
         SERIES_OF_AN_AUTOSCALER + 5 * SERIES_OF_A_METRIC

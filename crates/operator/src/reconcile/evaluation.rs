@@ -158,7 +158,10 @@ impl<'a> Host for OperatorHost<'a> {
             target.now = now;
         }
         let (membership, name) = (&self.autoscaler.membership, &self.seen.reference.name);
-        target.leaver = membership.leaving().map(|member| format!("{name}-{}", member.ordinal));
+        target.leaver = membership
+            .current
+            .leaving()
+            .map(|member| format!("{name}-{}", member.ordinal));
         target.has_member_goal = membership.goal().is_some();
         Some(answers)
     }

@@ -29,7 +29,7 @@ use crate::evaluate::seen::Seen;
 use crate::membership::status::{correct_for_members, describe_members, set_membership};
 use crate::workload::pods::PodsError;
 pub(crate) use change::{is_worth_writing, refresh_before};
-pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC, set_conditions};
+pub(crate) use conditions::{ConditionChange, LIMITED_BY_METRIC};
 
 /// Builds the status after an evaluation. `stored` is the newest status before it, and `mode` the effective mode.
 pub(crate) fn after(
@@ -108,7 +108,12 @@ fn remember(status: &mut Status, memory: &Memory) {
 /// Adds the result of the last membership check to the status, and renders the summary.
 fn add_members(status: &mut Status, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
     set_membership(status, autoscaler, now);
-    if let Some(line) = autoscaler.membership.report().and_then(|report| report.line.clone()) {
+    if let Some(line) = autoscaler
+        .membership
+        .report
+        .as_deref()
+        .and_then(|report| report.line.clone())
+    {
         status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
         status.last_scale_time = Some(time(now));
         status.current_replicas = autoscaler.memory.history.last_replicas.map(Replicas::as_i32);

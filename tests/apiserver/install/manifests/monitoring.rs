@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use autoscaler_api::conditions::feature::FeatureCondition;
 use autoscaler_api::conditions::reason;
 use autoscaler_promql::RequestKind;
 use autoscaler_testkit::binaries::{Program, Versions};
@@ -179,10 +178,7 @@ async fn operator_exports_every_label_value_that_alerts_and_panels_query() {
         let all = || reason::TABLE.iter().flat_map(|entry| entry.stands_in);
         match label {
             "reason" => reason::TABLE.iter().map(|entry| entry.reason).collect(),
-            "type" => {
-                let features = FeatureCondition::ALL.iter().map(|condition| condition.as_str());
-                all().map(|(condition, _)| condition.as_str()).chain(features).collect()
-            }
+            "type" => all().map(|(condition, _)| condition.as_str()).collect(),
             "status" => all().map(|(_, status)| status.as_str()).collect(),
             other => panic!("this test does not know the values of the label {other}"),
         }

@@ -2,8 +2,8 @@
 //! so that it has an anchor.
 
 use autoscaler_api::conditions::ConditionType;
-use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
 use autoscaler_api::conditions::reason::{EVENTS, Entry, TABLE};
+use strum::{EnumMessage, VariantArray};
 
 const INTRODUCTION: &str = "\
 <!-- Generated from crates/api by `make generate`. Do not edit. -->
@@ -19,12 +19,8 @@ autoscaler can emit a burst of 25 events, and then one every five minutes.
 ";
 
 pub(super) fn markdown() -> String {
-    let features = FeatureCondition::ALL
-        .iter()
-        .map(|of| format!("| `{}` | {} | True |\n", of.as_str(), of.meaning()));
-    let conditions: String = ConditionType::ALL.map(condition).into_iter().chain(features).collect();
-    let of_features = feature::TABLE.iter().map(feature_reason);
-    let reasons: String = TABLE.iter().map(reason).chain(of_features).collect();
+    let conditions: String = ConditionType::VARIANTS.iter().copied().map(condition).collect();
+    let reasons: String = TABLE.iter().map(reason).collect();
     // An entry such as "the reason of Ready" stands for several reasons, which have their headings already.
     let is_shared = |reason: &str| reason.contains(' ');
     let shared = EVENTS.iter().filter(|(reason, _)| is_shared(reason));
@@ -42,7 +38,11 @@ fn condition(condition: ConditionType) -> String {
     format!(
         "| `{}` | {} | {} |\n",
         condition.as_str(),
-        condition.meaning(),
+        condition
+            .get_documentation()
+            .unwrap_or_default()
+            .trim()
+            .replace('\n', " "),
         condition.good().as_str()
     )
 }
@@ -60,11 +60,6 @@ fn reason(entry: &Entry) -> String {
         .collect();
     let meaning: Vec<&str> = meaning.iter().map(|line| line.trim()).collect();
     section(reason, &stands_in.join(", "), &meaning.join(" "), action)
-}
-
-fn feature_reason(entry: &FeatureReason) -> String {
-    let condition = format!("`{}={}`", entry.condition.as_str(), entry.status.as_str());
-    section(entry.reason, &condition, entry.meaning, entry.action)
 }
 
 fn section(reason: &str, conditions: &str, meaning: &str, action: &str) -> String {
@@ -92,8 +87,7 @@ mod tests {
     #[test]
     fn each_reason_has_exactly_one_heading() {
         let page = markdown();
-        let of_features = feature::TABLE.iter().map(|entry| entry.reason);
-        let of_conditions = TABLE.iter().map(|entry| entry.reason).chain(of_features);
+        let of_conditions = TABLE.iter().map(|entry| entry.reason);
         for title in of_conditions.chain(["SuccessfulRescale event", "FailedUpdateScale event"]) {
             assert_eq!(page.matches(&format!("\n### {title}\n")).count(), 1, "{title}");
         }

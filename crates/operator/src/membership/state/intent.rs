@@ -185,7 +185,7 @@ impl Intent {
         replicas: Replicas,
         sizes: &Sizes,
     ) -> Wish {
-        let operation = membership.operation();
+        let operation = membership.current.get();
         let (floor, ceiling) = self.bounds.unzip();
         let floor = floor
             .or(operation.map(|operation| operation.floor))
@@ -198,7 +198,7 @@ impl Intent {
             // which does not mean that a scale-down is desired.
             (Some(operation), None) => operation.goal,
             // Use the same rule as when an operation begins.
-            (None, _) => self.desired(replicas, membership.past().goal),
+            (None, _) => self.desired(replicas, membership.past.goal),
         };
         let limited = self.counts.filter(|counts| counts.desired == desired);
         // An incomplete result can show that the load has returned, but not that it has fallen (M5).
@@ -216,14 +216,14 @@ impl Intent {
             } else {
                 None
             },
-            is_new: membership.is_intent_new(),
+            is_new: membership.evaluation.is_new,
             floor,
             ceiling,
             stop: self.stop,
             abort: requests.abort.clone(),
-            is_called_off: requests.abort.is_some() && requests.abort == membership.past().last_id,
-            forget: membership.past().to_forget(&requests.forget),
-            unrepaired: membership.past().unrepaired.clone(),
+            is_called_off: requests.abort.is_some() && requests.abort == membership.past.last_id,
+            forget: membership.past.to_forget(&requests.forget),
+            unrepaired: membership.past.unrepaired.clone(),
         }
     }
 

@@ -1,7 +1,9 @@
 //! The state that is kept between operations, in `status.membership`.
 
 use autoscaler_api::MembershipStatus;
+use autoscaler_api::conditions::clip;
 use autoscaler_api::limits::MAX_FORGOTTEN;
+use autoscaler_api::status::MAX_DOING;
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{Aborts, Ended, Operation, Retry, Work};
 use autoscaler_core::{Replicas, Seconds};
@@ -117,17 +119,29 @@ impl PastOperations {
         }
     }
 
-    /// Records the result of an operation. Keeps the goal (the final replica count) only if another operation must
-    /// follow.
-    pub(crate) fn record_end(&mut self, operation: &Operation, ended: Ended, generation: i64, now: Timestamp) {
+    /// Records the result of an operation, which `message` describes. Keeps the goal (the final replica count) only if
+    /// another operation must follow.
+    pub(crate) fn record_end(
+        &mut self,
+        operation: &Operation,
+        ended: Ended,
+        message: &str,
+        generation: i64,
+        now: Timestamp,
+    ) {
         self.last_id = Some(operation.id.clone());
         if operation.work == Work::Forget {
             self.record_forget(operation, ended);
         }
         let aborts = self.aborts.after(operation, ended, now);
+        let mut result = format!("{}: {message}", whole_seconds(now));
         if aborts != self.aborts {
             self.aborted_generation = (aborts.count > 0).then_some(generation);
+        } else if let Some(abort) = self.status().as_ref().and_then(MembershipStatus::last_abort) {
+            // Returning load often starts a join just after an abort, whose cause must stay readable.
+            result = format!("{result}; before that, {abort}");
         }
+        self.last_result = Some(clip(result, MAX_DOING));
         self.aborts = aborts;
         let goes_on = ended == Ended::Done && operation.to != operation.goal && operation.work != Work::Forget;
         if !goes_on {

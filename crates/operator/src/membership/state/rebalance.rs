@@ -5,7 +5,7 @@ pub(crate) mod run;
 use std::collections::BTreeMap;
 
 use autoscaler_api::Status;
-use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_api::conditions::{ConditionType, Verdict, reason};
 use autoscaler_core::Replicas;
 use autoscaler_member_client::ClientId;
 use jiff::Timestamp;
@@ -51,45 +51,39 @@ impl RebalanceState {
     /// Restores the last outcome. A rebalance that was running starts again only after the usual wait, so that an
     /// operator that keeps crashing does not keep disconnecting clients.
     pub(crate) fn from_status(status: &Status, now: Timestamp) -> Self {
-        let type_ = FeatureCondition::AbleToRebalance.as_str();
-        let Some(condition) = status.conditions.iter().find(|it| it.type_ == type_) else {
+        let Some(condition) = ConditionType::AbleToRebalance.find(&status.conditions) else {
             return Self::Off;
         };
-        if condition.reason == feature::REBALANCING.reason || condition.reason == feature::REBALANCE_PENDING.reason {
-            Self::Pending(now)
-        } else if condition.reason == feature::REBALANCE_STOPPED.reason {
-            Self::Stopped(condition.message.clone())
-        } else if condition.reason == feature::CLIENTS_BALANCED.reason {
-            Self::Balanced(condition.message.clone())
-        } else if condition.reason == feature::REBALANCE_NOT_SUPPORTED.reason {
-            Self::Unsupported
-        } else {
-            Self::Waiting
+        match condition.reason.as_str() {
+            reason::REBALANCING | reason::REBALANCE_PENDING => Self::Pending(now),
+            reason::REBALANCE_STOPPED => Self::Stopped(condition.message.clone()),
+            reason::CLIENTS_BALANCED => Self::Balanced(condition.message.clone()),
+            reason::REBALANCE_NOT_SUPPORTED => Self::Unsupported,
+            _ => Self::Waiting,
         }
     }
 
     /// Returns the reason and the message of the condition `AbleToRebalance`.
-    pub(crate) fn verdict(&self) -> Option<(FeatureReason, String)> {
-        let (reason, message) = match self {
+    pub(crate) fn verdict(&self) -> Option<Verdict> {
+        Some(match self {
             Self::Off => return None,
-            Self::Unsupported => (
-                feature::REBALANCE_NOT_SUPPORTED,
+            Self::Unsupported => Verdict::new(
+                reason::REBALANCE_NOT_SUPPORTED,
                 "no client is moved, because the profile has no rebalance requests: add spec.rebalance to the \
                  MembershipProfile, or remove it from the autoscaler",
             ),
-            Self::Waiting | Self::Joined(..) => (
-                feature::WAITING_FOR_SCALE_UP,
+            Self::Waiting | Self::Joined(..) => Verdict::new(
+                reason::WAITING_FOR_SCALE_UP,
                 "the operator moves clients after a scale-up or an aborted leave, if the load needs the emptier member",
             ),
-            Self::Pending(_) => (
-                feature::REBALANCE_PENDING,
+            Self::Pending(_) => Verdict::new(
+                reason::REBALANCE_PENDING,
                 "the clients may be spread unevenly, so a rebalance starts once the autoscaler is active and the cluster \
                  has been steady for 3 minutes; restarts of members cause at most one an hour",
             ),
-            Self::Running(run) => (feature::REBALANCING, run.message.as_str()),
-            Self::Balanced(message) => (feature::CLIENTS_BALANCED, message.as_str()),
-            Self::Stopped(message) => (feature::REBALANCE_STOPPED, message.as_str()),
-        };
-        Some((reason, message.to_owned()))
+            Self::Running(run) => Verdict::new(reason::REBALANCING, &run.message),
+            Self::Balanced(message) => Verdict::new(reason::CLIENTS_BALANCED, message),
+            Self::Stopped(message) => Verdict::new(reason::REBALANCE_STOPPED, message),
+        })
     }
 }

@@ -5,16 +5,16 @@ use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
 
 use super::member_check::MemberCheck;
 use super::pod_warnings::member_containers;
-use crate::membership::state::MembershipState;
+use crate::membership::state::Execution;
 
 /// Describes how an operation ended. `check` is `None` if the target no longer exists.
 pub(super) fn describe_end(
     operation: &Operation,
     ended: Ended,
-    membership: &MembershipState,
+    execution: &Execution,
     check: Option<&MemberCheck>,
 ) -> String {
-    let mut text = explain::ended_with(operation, ended, |cause| membership.describe_cause(cause));
+    let mut text = explain::ended_with(operation, ended, |cause| execution.describe_cause(cause));
     let Ended::Aborted(cause) = ended else { return text };
     let was_draining = matches!(operation.work, Work::Leave(Leave::Aborting { .. })) && cause != AbortCause::Leftover;
     if was_draining && check.is_some_and(|check| has_restarted(operation, check)) {
@@ -22,10 +22,10 @@ pub(super) fn describe_end(
             "removing {} was aborted: {}; the member restarted during the leave, which disconnected its clients and may \
              have lost messages or writes: check the events and the liveness probe of its pod",
             operation.member.name,
-            membership.describe_cause(cause)
+            execution.describe_cause(cause)
         );
     }
-    if let Some(error) = membership.act_error() {
+    if let Some(error) = &execution.act_error {
         text = format!("{text} ({error})");
     }
     text

@@ -2,35 +2,31 @@
 //! wording comes from `autoscaler_core::explain::membership`.
 
 use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
-use autoscaler_api::conditions::{ConditionStatus, reason};
+use autoscaler_api::conditions::{Verdict, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
 
 use super::member_check::MemberCheck;
+use super::progress::Activity;
 use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
-use crate::autoscaler::status::Finding;
+use crate::membership::state::Execution;
 use crate::membership::state::past::PastOperations;
-use crate::membership::state::{MembershipReport, MembershipState};
 
-/// Returns the condition `MembershipStable` during an operation, and the text for `status.operation.doing`.
-pub(super) fn stable_during_operation(
-    operation: &Operation,
-    wait: Option<Described>,
-    requests: &Requests,
-) -> (Finding, String) {
-    stable_while_doing(operation, explain::operation(operation), wait, requests)
+/// Describes an operation, and what it waits for.
+pub(super) fn activity(operation: &Operation, wait: Option<Described>, requests: &Requests) -> Activity {
+    activity_while_doing(operation, explain::operation(operation), wait, requests)
 }
 
-/// Returns the same as [`stable_during_operation`], with `doing` as the description of the operation.
-pub(super) fn stable_while_doing(
+/// Returns the same as [`activity`], with `doing` as the description of the operation.
+pub(super) fn activity_while_doing(
     operation: &Operation,
     doing: String,
     wait: Option<Described>,
     requests: &Requests,
-) -> (Finding, String) {
+) -> Activity {
     let (reason, doing) = match wait {
         Some(Described { reason, sentence }) => (reason, format!("{doing}; {sentence}")),
         None => (None, doing),
@@ -50,7 +46,10 @@ pub(super) fn stable_while_doing(
     };
     let ignored = ignored(requests.abort.as_deref(), ABORT, Some(&operation.id));
     let message = format!("{doing}{way_out}{ignored}");
-    ((ConditionStatus::False, reason, message), doing)
+    Activity {
+        stable: Verdict::new(reason, message),
+        doing: Some(doing),
+    }
 }
 
 /// Returns the condition `MembershipStable` while no operation is in progress.
@@ -60,7 +59,7 @@ pub(super) fn stable_when_idle(
     retry: Retry,
     wants_scale_down: bool,
     requests: &Requests,
-) -> Finding {
+) -> Verdict {
     let last_id = past.last_id.as_deref();
     let used = match idle {
         Idle::Undrained(name) if past.forgotten.contains(name) => {
@@ -81,13 +80,9 @@ pub(super) fn stable_when_idle(
             Retry::Held => reason::SHRINK_HELD,
             Retry::After(_) | Retry::Now => reason::BACKING_OFF,
         };
-        return (ConditionStatus::True, reason, format!("{why}{last}{ignored}"));
+        return Verdict::new(reason, format!("{why}{last}{ignored}"));
     }
-    (
-        ConditionStatus::True,
-        reason::STABLE,
-        format!("{}{last}{ignored}", explain::idle(idle)),
-    )
+    Verdict::new(reason::STABLE, format!("{}{last}{ignored}", explain::idle(idle)))
 }
 
 /// Returns a note for the status if an annotation is ignored because it does not name the operation `id` (M14a).
@@ -105,21 +100,16 @@ fn ignored(written: Option<&str>, annotation: &str, id: Option<&str>) -> String 
 }
 
 /// Returns the condition `MembershipHealthy` for a membership check.
-pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Finding {
+pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Verdict {
     let MemberCheck { world, trouble, .. } = check;
-    let unhealthy = |reason, message| (ConditionStatus::False, reason, message);
     if let Some(message) = undrained(check, operation) {
-        return unhealthy(reason::UNDRAINED_REMOVAL, message);
+        return Verdict::new(reason::UNDRAINED_REMOVAL, message);
     }
     // Skip a joining or leaving member, because `MembershipStable` reports on it.
     let moves = operation.map(|operation| operation.member.ordinal);
     let others = || world.pods.iter().filter(|pod| Some(pod.ordinal) != moves);
     if others().next().is_none() {
-        return (
-            ConditionStatus::Unknown,
-            reason::NOT_PROBED,
-            "there is no member pod to query".to_owned(),
-        );
+        return Verdict::new(reason::NOT_PROBED, "there is no member pod to query");
     }
     let view = |pod: &PodState| world.view(pod.ordinal);
     let names = |fits: &dyn Fn(&PodState) -> bool| -> Vec<&str> {
@@ -143,7 +133,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
             others().count(),
             silent.join(", ")
         );
-        return unhealthy(reason::MEMBER_SILENT, message);
+        return Verdict::new(reason::MEMBER_SILENT, message);
     }
     let sick = names(&|pod| view(pod).is_some_and(|view| view.is_healthy.is_no()));
     let unready = names(&|pod| !pod.is_ready);
@@ -161,7 +151,7 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
             "the leave of {} was aborted, and its pod is not Ready again yet",
             pod.member
         );
-        return (ConditionStatus::Unknown, reason::NOT_PROBED, message);
+        return Verdict::new(reason::NOT_PROBED, message);
     }
     let faults: Vec<String> = [
         (!sick.is_empty()).then(|| format!("members that report being unhealthy: {}", sick.join(", "))),
@@ -173,23 +163,23 @@ pub(super) fn healthy(check: &MemberCheck, operation: Option<&Operation>) -> Fin
     .collect();
     if faults.is_empty() {
         let message = "the members respond, are healthy and list each other".to_owned();
-        return (ConditionStatus::True, reason::MEMBERS_AGREE, message);
+        return Verdict::new(reason::MEMBERS_AGREE, message);
     }
-    unhealthy(reason::MEMBERS_DISAGREE, faults.join("; "))
+    Verdict::new(reason::MEMBERS_DISAGREE, faults.join("; "))
 }
 
 /// Returns the condition `MembershipHealthy` for a join that has not stalled. A cluster may list a member that has not
 /// started, or lack its quorum until that member starts, so silence and disagreement are not a problem yet.
-pub(super) fn while_joining(healthy: Finding, operation: &Operation) -> Finding {
-    match healthy {
-        (_, reason::MEMBER_SILENT | reason::MEMBERS_DISAGREE, _) => {
+pub(super) fn while_joining(healthy: Verdict, operation: &Operation) -> Verdict {
+    match healthy.reason {
+        reason::MEMBER_SILENT | reason::MEMBERS_DISAGREE => {
             let message = format!(
                 "the members do not agree yet, because {} is joining",
                 operation.member.name
             );
-            (ConditionStatus::Unknown, reason::NOT_PROBED, message)
+            Verdict::new(reason::NOT_PROBED, message)
         }
-        other => other,
+        _ => healthy,
     }
 }
 
@@ -231,7 +221,7 @@ fn undrained(check: &MemberCheck, operation: Option<&Operation>) -> Option<Strin
 }
 
 /// Returns an event if the operation has moved to another phase or drain step.
-pub(super) fn advanced(before: &Operation, after: &Operation, membership: &MembershipState) -> Option<EventNote> {
+pub(super) fn advanced(before: &Operation, after: &Operation, execution: &Execution) -> Option<EventNote> {
     let is_same = before.work.phase() == after.work.phase() && step(before) == step(after);
     if is_same {
         return None;
@@ -240,7 +230,7 @@ pub(super) fn advanced(before: &Operation, after: &Operation, membership: &Membe
         Work::Leave(Leave::Aborting { .. }) => (reason::OPERATION_ABORTING, true),
         Work::Leave(_) | Work::Join(_) | Work::Forget => (reason::OPERATION_ADVANCED, false),
     };
-    Some(EventNote::operation(reason, is_warning, membership.describe(after)))
+    Some(EventNote::operation(reason, is_warning, execution.describe(after)))
 }
 
 fn step(operation: &Operation) -> Option<&str> {
@@ -248,14 +238,6 @@ fn step(operation: &Operation) -> Option<&str> {
         Work::Leave(Leave::Draining { step, .. }) => Some(&operation.plan.steps.get(step)?.name),
         Work::Leave(_) | Work::Join(_) | Work::Forget => None,
     }
-}
-
-/// Returns the report for a stored operation that this version cannot parse.
-pub(super) fn unreadable(why: &str) -> MembershipReport {
-    let message =
-        format!("{why}: another version of the operator wrote the operation, so this version leaves it unchanged");
-    let finding = (ConditionStatus::Unknown, reason::OPERATION_UNREADABLE, message.clone());
-    MembershipReport::new((ConditionStatus::Unknown, reason::NOT_PROBED, message), finding)
 }
 
 /// Returns advice for the user if a join cannot finish because the cluster may have lost its majority, and the operator

@@ -7,47 +7,52 @@ use jiff::SignedDuration;
 
 use super::execute::{end, store_end};
 use super::finalizer;
+use super::progress::Outcome;
 use crate::api_server::events::EventNote;
 use crate::context::Context;
+use crate::membership::state::CurrentOperation;
 use crate::membership::state::parts::MembershipParts;
-use crate::membership::state::{CurrentOperation, MembershipReport};
 
 /// How long the finalizer may block a deletion if the operation's profile is unknown. Otherwise the profile's
 /// `totalSeconds` applies.
 const DEFAULT_DELETION_DEADLINE: SignedDuration = SignedDuration::from_hours(1);
 
 /// Aborts the operation because the target no longer exists (M13).
-pub(super) async fn end_without_target(context: &Context, parts: &mut MembershipParts<'_>) -> MembershipReport {
-    let mut report = MembershipReport::unknown("the StatefulSet no longer exists");
-    if let Some(operation) = parts.membership.operation().cloned() {
-        let gone = Ended::Aborted(AbortCause::TargetGoing);
-        end(context, parts, &operation, gone, None, &mut report).await;
-    }
-    report
+pub(super) async fn end_without_target(context: &Context, parts: &mut MembershipParts<'_>) -> Option<Outcome> {
+    let operation = parts.membership.current.get()?.clone();
+    Some(
+        end(
+            context,
+            parts,
+            &operation,
+            Ended::Aborted(AbortCause::TargetGoing),
+            None,
+        )
+        .await,
+    )
 }
 
 /// Abandons the operation once `totalSeconds` have passed since the autoscaler's deletion, so that the finalizer cannot
-/// block forever (M13). Returns `None` before that deadline.
-pub(super) async fn overdue(context: &Context, parts: &mut MembershipParts<'_>) -> Option<MembershipReport> {
-    let deleted = parts.snapshot.deleted.filter(|_| parts.membership.is_busy())?;
-    let profile = parts.membership.load_profile();
+/// block forever (M13). Returns whether that deadline has passed.
+pub(super) async fn abandon_if_overdue(context: &Context, parts: &mut MembershipParts<'_>) -> bool {
+    let (Some(deleted), true) = (parts.snapshot.deleted, parts.membership.current.is_busy()) else {
+        return false;
+    };
+    let profile = parts.membership.execution.load_profile();
     let total = profile.map_or(DEFAULT_DELETION_DEADLINE, |profile| {
         profile.compiled.machine().times.total.duration()
     });
-    let ends = deleted.saturating_add(total).ok()?;
-    if parts.began < ends {
-        return None;
+    let is_overdue = parts.began.duration_since(deleted) >= total;
+    if is_overdue {
+        abandon(context, parts).await;
     }
-    abandon(context, parts).await;
-    Some(MembershipReport::unknown(
-        "the autoscaler is being deleted, and its operation was abandoned at the deadline",
-    ))
+    is_overdue
 }
 
 /// Drops the operation and removes the finalizer. The warning event goes to the target, because the autoscaler is about
 /// to disappear.
 async fn abandon(context: &Context, parts: &mut MembershipParts<'_>) {
-    let what = match parts.membership.current() {
+    let what = match &parts.membership.current {
         CurrentOperation::Nothing => return,
         CurrentOperation::Operation(operation) => explain::operation(operation),
         CurrentOperation::Unreadable { why, .. } => why.clone(),
@@ -66,7 +71,7 @@ async fn abandon(context: &Context, parts: &mut MembershipParts<'_>) {
     }
     let now = parts.now(&context.clock);
     let event_note = EventNote::operation(reason::OPERATION_ABANDONED, true, note);
-    if let Some(reference) = parts.membership.target().cloned() {
+    if let Some(reference) = parts.membership.evaluation.reference.clone() {
         let events = &context.events;
         events
             .send_on_target(&context.guard, parts.snapshot, &reference, event_note, now)

@@ -50,7 +50,7 @@ pub(super) async fn set(context: &Context, parts: &mut MembershipParts<'_>, want
             }
         }
     }
-    parts.membership.record_finalizer(wanted);
+    parts.membership.has_finalizer = wanted;
     Ok(true)
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
-use autoscaler_api::conditions::{ConditionStatus, reason};
 use autoscaler_core::membership::{
     Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
 };
@@ -27,11 +26,11 @@ use crate::api_server::rbac::MissingBinding;
 use crate::clock::BootTime;
 use crate::context::Context;
 use crate::membership::profiles::{CheckedProfile, ProfileError};
+use crate::membership::state::MembershipState;
 use crate::membership::state::intent::Intent;
 use crate::membership::state::leftovers::disregard;
 use crate::membership::state::parts::MembershipParts;
 use crate::membership::state::pod_start::PodStart;
-use crate::membership::state::{MembershipReport, MembershipState};
 
 /// The result of a membership check.
 #[derive(Debug)]
@@ -120,26 +119,6 @@ pub(super) enum CheckError {
     Stopped,
 }
 
-impl CheckError {
-    /// Returns the conditions that report this error.
-    pub(super) fn report(&self) -> MembershipReport {
-        let message = self.to_string();
-        let reason = match self {
-            Self::Profile(ProfileError::NotFound { .. }) => reason::PROFILE_NOT_FOUND,
-            Self::Profile(ProfileError::NotAccepted { .. }) => reason::PROFILE_NOT_ACCEPTED,
-            Self::Credential(_) => reason::CREDENTIAL_MISSING,
-            Self::LiveTarget(ApiError::Forbidden(_)) => reason::FORBIDDEN,
-            Self::Profile(ProfileError::Unknown(_))
-            | Self::LiveTarget(ApiError::Call(_))
-            | Self::NoTarget(_)
-            | Self::NoReference
-            | Self::Stopped => return MembershipReport::unknown(&message),
-        };
-        let stable = (ConditionStatus::Unknown, reason::NOT_PROBED, message.clone());
-        MembershipReport::new((ConditionStatus::False, reason, message), stable)
-    }
-}
-
 /// Runs a membership check. It examines the member of the operation in progress. Without an operation, it examines the
 /// next pod that must be searched for leftover drain effects or, if there is none, the pod with the highest ordinal.
 pub(super) async fn check_members(
@@ -153,10 +132,10 @@ pub(super) async fn check_members(
     let namespace = &parts.snapshot.namespace;
     let reader = reader(context, namespace, &reference.name);
     let live = read_target(context, &reader, parts, &profile).await?;
-    let operation = parts.membership.operation();
+    let operation = parts.membership.current.get();
     let about = match operation {
         Some(operation) => operation.member.ordinal,
-        None => (parts.membership.pods().leftovers.next(&live.target.ordinals())).ok_or(CheckError::Stopped)?,
+        None => (parts.membership.pods.leftovers.next(&live.target.ordinals())).ok_or(CheckError::Stopped)?,
     };
     let questions = ProfileQueries {
         prometheus: context.sources.client(parts.memory.sources.first(), namespace).ok(),
@@ -177,12 +156,12 @@ pub(super) async fn check_members(
     let missing_permission = extra.missing_permission.take();
     let unreachable_nodes = extra.unreachable_nodes.clone().unwrap_or_default();
     let in_flight = profile.compiled.machine().times.in_flight;
-    extra.is_record_lost = parts.membership.is_record_lost(in_flight, at);
+    extra.is_record_lost = parts.membership.pods.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
     let sizes = &profile.compiled.machine().sizes;
     let wish = intent.wish(parts.snapshot, parts.membership, live.target.replicas, sizes);
     let mut seen = world(&request, &live, found, extra, wish);
-    if operation.is_none() && !parts.membership.pods().settled.is_new(about, &seen.target) {
+    if operation.is_none() && !parts.membership.pods.settled.is_new(about, &seen.target) {
         disregard(
             &mut seen.residue,
             profile.compiled.outliving().places(&profile.compiled.machine().drain),
@@ -208,10 +187,10 @@ pub(super) async fn check_members(
             .times
             .get(uid)
             .map_or(Some(PodStart::UNKNOWN), |times| times.start)?;
-        Some(parts.membership.record_pod_start(uid, found, parts.began))
+        Some(parts.membership.execution.first_start.record(uid, found, parts.began))
     });
     let gossip = profile.compiled.machine().times.gossip.duration();
-    let returning = match parts.membership.past().aborts.last {
+    let returning = match parts.membership.past.aborts.last {
         Some(aborted) if parts.began.duration_since(aborted) < gossip => seen.target.ordinals().next_back(),
         _ => None,
     };
@@ -248,8 +227,8 @@ async fn read_target(
     let has_credential = credential.is_some();
     let live = reader.live_target(&settings.cluster_domain, credential, tls).await?;
     let mut live = live.ok_or_else(|| CheckError::NoTarget(reader.name.to_owned()))?;
-    let newcomers = &parts.membership.pods().newcomers;
-    let leaving = parts.membership.leaving();
+    let newcomers = &parts.membership.pods.newcomers;
+    let leaving = parts.membership.current.leaving();
     for pod in &mut live.cluster.pods {
         let times = live.times.get(&pod.uid).copied().unwrap_or_default();
         pod.is_credential_withheld = has_credential
@@ -263,7 +242,7 @@ async fn read_target(
 /// were not drained, so they would still list the whole cluster.
 fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &CheckRequest<'_>) -> Vec<View> {
     let first = seen.target.first_ordinal;
-    let agreed = membership.past().agreed.map_or(0, Replicas::get);
+    let agreed = membership.past.agreed.map_or(0, Replicas::get);
     let members = first..first.saturating_add(agreed);
     let names = members
         .clone()
@@ -285,7 +264,7 @@ async fn extra(
     live: &LiveTarget,
     about: u32,
 ) -> Result<Extra, ApiError> {
-    let work = parts.membership.operation().map(|operation| operation.work);
+    let work = parts.membership.current.get().map(|operation| operation.work);
     let mut extra = Extra {
         uid: reader.pod(live, about).await?,
         ..Extra::default()

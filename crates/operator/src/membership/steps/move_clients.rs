@@ -14,12 +14,13 @@ use autoscaler_member_client::{Compiled, RebalanceMember};
 use super::conditions;
 use super::disconnect::{ROUND, disconnect_some};
 use super::member_check::MemberCheck;
+use super::progress::{Progress, Stage};
 use super::waits::Described;
 use crate::api_server::events::EventNote;
 use crate::context::Context;
+use crate::membership::state::MembershipState;
 use crate::membership::state::client_move::ClientMove;
 use crate::membership::state::parts::MembershipParts;
-use crate::membership::state::{MembershipReport, MembershipState};
 
 /// The interval at which the status shows the progress.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(10);
@@ -62,7 +63,7 @@ pub(super) async fn advance(
     check: &MemberCheck,
     before: &Operation,
     next: &Step,
-) -> Option<MembershipReport> {
+) -> Option<Progress> {
     let profile = &check.profile.compiled;
     let step = postponed_step(before, profile)?;
     if next.then != Then::Act(Effect::Drain(step)) {
@@ -73,8 +74,8 @@ pub(super) async fn advance(
     let pod = cluster.pods.iter().find(|pod| pod.ordinal == before.member.ordinal)?;
     let member = RebalanceMember { profile, cluster, pod };
     // An edit may be a pause, which only the next evaluation turns into an abort.
-    let is_edited = !parts.membership.intent()?.is_current(parts.snapshot);
-    let state = parts.membership.continue_client_move();
+    let is_edited = !parts.membership.evaluation.intent.as_ref()?.is_current(parts.snapshot);
+    let state = parts.membership.execution.continue_client_move();
     let is_overdue = check.now.duration_since(before.started) >= profile.machine().times.total.duration() / 2;
     // The wait also follows the last disconnect, so that its client is back before the next step moves the sessions.
     if is_overdue
@@ -109,15 +110,13 @@ pub(super) async fn advance(
         .message
         .clone()
         .map(|sentence| Described { reason: None, sentence });
-    let (stable, doing) = conditions::stable_during_operation(&shown, progress, &parts.snapshot.requests);
-    let mut report = MembershipReport::new(conditions::healthy(check, Some(&operation)), stable);
-    report.doing = Some(doing);
+    let activity = conditions::activity(&shown, progress, &parts.snapshot.requests);
     if !is_edited {
         let due = state.disconnects.next_round;
-        parts.membership.schedule_check(due);
+        parts.membership.checks.due = Some(due);
     }
-    parts.membership.update_operation(operation);
-    Some(report)
+    parts.membership.current.set(operation.clone());
+    Some(Progress::new(Stage::Postponed(operation), activity))
 }
 
 /// Counts the member's connections, and disconnects some of its clients if all can be moved in the `seconds_left`.
@@ -149,12 +148,12 @@ async fn round(
 
 /// Ends the step once the operation has gone past it. Returns an event if clients remained for the next step.
 pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> Option<EventNote> {
-    let operation = membership.operation()?;
+    let operation = membership.current.get()?;
     if postponed_step(operation, &check.profile.compiled).is_some() {
         return None;
     }
     let goes_on = matches!(operation.work, Work::Leave(Leave::Draining { .. }));
-    let state = membership.end_client_move()?;
+    let state = membership.execution.client_move.take()?;
     if !goes_on || state.remaining == Some(0) {
         return None;
     }

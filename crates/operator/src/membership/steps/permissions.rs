@@ -1,34 +1,31 @@
 //! Checks the RBAC permissions for a leave in steady state, so that a missing one shows before it is needed (M14b).
 
-use autoscaler_api::conditions::{ConditionStatus, reason};
 use kube::api::Patch;
 use serde_json::json;
 
 use super::live_target::ApiError;
 use super::member_check::{MemberCheck, reader};
+use crate::api_server::rbac::MissingBinding;
 use crate::api_server::snapshot::Snapshot;
 use crate::api_server::{as_field_manager, resources};
 use crate::context::Context;
-use crate::membership::state::MembershipReport;
 use crate::membership::state::parts::MembershipParts;
 
-/// Reports a missing permission in `MembershipHealthy`, unless that condition reports a problem of the members.
-pub(super) async fn verify(
+/// Returns a permission that the operator lacks, if the check of the permissions is due.
+pub(super) async fn find_missing(
     context: &Context,
     parts: &mut MembershipParts<'_>,
     check: &MemberCheck,
-    report: &mut MembershipReport,
-) {
-    if report.healthy.0 != ConditionStatus::True || !parts.membership.is_permission_check_due(check.at) {
-        return;
+) -> Option<MissingBinding> {
+    if !parts.membership.checks.is_permission_check_due(check.at) {
+        return None;
     }
-    match try_requests(context, parts.snapshot, check).await {
-        Err(ApiError::Forbidden(permission)) => {
-            report.healthy = (ConditionStatus::False, reason::FORBIDDEN, permission.to_string());
-        }
-        // Another failure says nothing about permissions, and can wait for the next periodic check.
-        Ok(()) | Err(ApiError::Call(_)) => parts.membership.record_permission_check(check.at),
+    // Another failure says nothing about permissions, and can wait for the next periodic check.
+    if let Err(ApiError::Forbidden(permission)) = try_requests(context, parts.snapshot, check).await {
+        return Some(permission);
     }
+    parts.membership.checks.permissions_checked_at = Some(check.at);
+    None
 }
 
 /// Sends the API requests that only an operation needs. A dry run stands for the patch that sets the finalizer.

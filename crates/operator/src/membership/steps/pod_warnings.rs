@@ -1,13 +1,9 @@
 //! Warns of pod settings that break a leave: a liveness probe that would restart the member, and a preStop hook (M24).
 
-use autoscaler_api::conditions::reason;
 use autoscaler_api::profile::FailingProbes;
 use autoscaler_member_client::Compiled;
 use k8s_openapi::api::core::v1::{Container, PodSpec, Probe};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-
-use crate::api_server::events::EventNote;
-use crate::membership::state::MembershipReport;
 
 /// The seconds that the steps after `move` get before the container could restart.
 const MARGIN: i64 = 30;
@@ -53,16 +49,6 @@ impl UnsafeProbe {
                 container.name
             ),
         })
-    }
-}
-
-/// Adds a warning to `MembershipHealthy`, and sends it as an event unless the `last` report had it.
-pub(super) fn report(warning: String, report: &mut MembershipReport, last: Option<&MembershipReport>) {
-    report.healthy.2 = format!("{}; {warning}", report.healthy.2);
-    report.pod_warnings.push(warning.clone());
-    if !last.is_some_and(|last| last.pod_warnings.contains(&warning)) {
-        let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, warning);
-        report.events.insert(0, event);
     }
 }
 

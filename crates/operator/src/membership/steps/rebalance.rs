@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use autoscaler_api::conditions::ConditionStatus;
+use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Ended, Operation, Work};
 use autoscaler_member_client::RebalanceMember;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -56,7 +56,8 @@ pub(super) async fn advance(context: &Context, parts: &mut MembershipParts<'_>, 
     }
     let world = &check.world;
     let is_steady = world.target.is_settled && world.is_whole() && world.is_agreed().is_yes();
-    let may_act = is_steady && !parts.membership.is_busy() && intent.may_begin() && intent.is_current(parts.snapshot);
+    let may_act =
+        is_steady && !parts.membership.current.is_busy() && intent.may_begin() && intent.is_current(parts.snapshot);
     let now = context.clock.boot();
     if matches!(parts.rebalance, RebalanceState::Off | RebalanceState::Unsupported) {
         *parts.rebalance = RebalanceState::Waiting;
@@ -197,7 +198,7 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
         parts.membership.rebalances = None;
         return;
     }
-    if parts.membership.is_busy() {
+    if parts.membership.current.is_busy() {
         if !matches!(
             parts.rebalance,
             RebalanceState::Unsupported | RebalanceState::Joined(..)
@@ -210,21 +211,32 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
     // The member of an aborted leave turns Ready only after the abort, which the next evaluation may notice too late.
     if let RebalanceState::Joined(from, at) = *parts.rebalance
         && parts.began.duration_since(at) < STEADY_TIME
-        && parts.membership.intent().is_some_and(|it| it.needs_more_than(from))
+        && parts
+            .membership
+            .evaluation
+            .intent
+            .as_ref()
+            .is_some_and(|it| it.needs_more_than(from))
     {
-        parts.membership.schedule_check(now.plus(READY_POLL));
+        parts.membership.checks.due = Some(now.plus(READY_POLL));
     }
     let RebalanceState::Running(run) = parts.rebalance else {
         return;
     };
-    if parts.membership.intent().is_some_and(Intent::is_stopped) {
+    if parts
+        .membership
+        .evaluation
+        .intent
+        .as_ref()
+        .is_some_and(Intent::is_stopped)
+    {
         end(
             parts,
             Err("the autoscaler is paused or in a dry run, or another writer sets the replicas"),
         );
     } else if now.since(run.succeeded_at) >= MAX_WAIT {
-        let why = match (parts.membership.report(), run.error.take()) {
-            (Some(report), _) if report.healthy.0 != ConditionStatus::True => report.healthy.2.clone(),
+        let why = match (parts.membership.report.as_deref(), run.error.take()) {
+            (Some(report), _) if report.healthy.reason != reason::MEMBERS_AGREE => report.healthy.message.clone(),
             (_, Some(error)) => error,
             _ => "a rollout is in progress, or the autoscaler cannot make a decision".to_owned(),
         };
@@ -235,7 +247,7 @@ pub(super) fn supervise(context: &Context, parts: &mut MembershipParts<'_>) {
         } else {
             now.plus(ROUND)
         };
-        parts.membership.schedule_check(due);
+        parts.membership.checks.due = Some(due);
     }
 }
 

@@ -15,13 +15,13 @@ use autoscaler_core::explain::membership as explain;
 use autoscaler_core::membership::{Effect, Leave, Operation, Then, Wait, Work};
 
 use super::conditions;
-use super::execute::{Act, check_soon, store_and_act};
+use super::execute::{check_soon, store_and_act};
 use super::member_check::MemberCheck;
 use super::move_clients::as_shown;
+use super::progress::{Progress, Stage};
+use super::send::Act;
 use super::waits::Described;
-use crate::api_server::snapshot::Snapshot;
 use crate::context::Context;
-use crate::membership::state::MembershipReport;
 use crate::membership::state::parts::MembershipParts;
 
 /// Advances a copy of the operation while the new leader waits. If the copy reaches the step that lowers the replica
@@ -31,21 +31,29 @@ pub(super) async fn look_ahead(
     parts: &mut MembershipParts<'_>,
     check: &MemberCheck,
     current: &Operation,
-) -> MembershipReport {
-    let mut report = waiting(parts.snapshot, &as_shown(current, &check.profile.compiled));
-    report.healthy = conditions::healthy(check, Some(current));
-    let ahead = parts.membership.take_lookahead();
-    let before = ahead.unwrap_or_else(|| current.clone());
+) -> Progress {
+    let shown = as_shown(current, &check.profile.compiled);
+    let sentence = explain::wait(&shown, &Wait::UnderWay);
+    let wait = Some(Described { reason: None, sentence });
+    let activity = conditions::activity(&shown, wait, &parts.snapshot.requests)
+        .and("the operator has a new leader, and a request of the previous leader may still arrive");
+    let mut progress = Progress::new(Stage::Postponed(current.clone()), activity);
+
+    let ahead = parts.membership.execution.lookahead.take();
+    let before = ahead.map_or_else(|| current.clone(), |ahead| *ahead);
     let next = check.step(&before);
     let after = next.operation;
     let is_removal = after.work == Work::Leave(Leave::Patched);
     let ahead = match next.then {
         Then::Act(effect @ Effect::Lower { .. }) if is_removal => {
-            report
-                .events
-                .extend(conditions::advanced(current, &after, parts.membership));
-            store_and_act(context, parts, Act::new(check, after, effect), &mut report).await;
-            return report;
+            progress.event = conditions::advanced(current, &after, &parts.membership.execution);
+            let act = Act {
+                check,
+                operation: after,
+                effect,
+            };
+            progress.outcome = Some(store_and_act(context, parts, act, &progress.activity).await);
+            return progress;
         }
         Then::Look => {
             check_soon(context, parts.membership);
@@ -54,17 +62,6 @@ pub(super) async fn look_ahead(
         Then::Wait(_) => after,
         Then::Act(_) | Then::End(_) => before.having_seen(&after),
     };
-    parts.membership.record_lookahead(ahead);
-    report
-}
-
-fn waiting(snapshot: &Snapshot, current: &Operation) -> MembershipReport {
-    let why = "the operator has a new leader, and a request of the previous leader may still arrive";
-    let mut report = MembershipReport::unknown(why);
-    let sentence = explain::wait(current, &Wait::UnderWay);
-    let wait = Described { reason: None, sentence };
-    let (stable, doing) = conditions::stable_during_operation(current, Some(wait), &snapshot.requests);
-    (report.stable, report.doing) = (stable, Some(doing));
-    report.add(why);
-    report
+    parts.membership.execution.lookahead = Some(Box::new(ahead));
+    progress
 }

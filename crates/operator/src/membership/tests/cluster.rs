@@ -126,7 +126,7 @@ impl TestCluster {
         if is_decision {
             membership.record_evaluation(snapshot, intent, None);
         } else {
-            membership.set_intent_and_target(snapshot, intent);
+            membership.evaluation.set(snapshot, intent);
         }
         run_membership_check(&self.context, &mut self.autoscaler).await;
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -142,7 +142,7 @@ impl TestCluster {
 
     /// Simulates one second, and runs a check only if the driver has scheduled one.
     pub(super) async fn live(&mut self) {
-        let due = self.autoscaler.membership.due();
+        let due = self.autoscaler.membership.checks.due;
         if due.is_some_and(|due| due <= self.context.clock.boot()) {
             return self.run_membership_check().await;
         }
@@ -185,7 +185,7 @@ impl TestCluster {
         let mut quiet = 0;
         for _ in 0..3_000 {
             self.turn(desired).await;
-            let is_steady = !self.autoscaler.membership.is_busy() && self.replicas() == desired;
+            let is_steady = !self.autoscaler.membership.current.is_busy() && self.replicas() == desired;
             quiet = if is_steady { quiet + 1 } else { 0 };
             if quiet > 5 {
                 return;
@@ -197,7 +197,7 @@ impl TestCluster {
     /// Runs until the current operation satisfies `fits`.
     pub(super) async fn until(&mut self, desired: u32, fits: impl Fn(&CurrentOperation) -> bool) {
         for _ in 0..3_000 {
-            if fits(self.autoscaler.membership.current()) {
+            if fits(&self.autoscaler.membership.current) {
                 return;
             }
             self.turn(desired).await;
@@ -210,17 +210,21 @@ impl TestCluster {
         let membership = &self.autoscaler.membership;
         let done = self.server.done();
         let last = &done[done.len().saturating_sub(20)..];
-        format!("{:?}\n{:?}\n{last:#?}", membership.current(), membership.report())
+        format!(
+            "{:?}\n{:?}\n{last:#?}",
+            membership.current,
+            membership.report.as_deref()
+        )
     }
 
     /// Returns the message of `MembershipStable`.
     pub(super) fn stable(&self) -> &str {
-        &self.autoscaler.membership.report().unwrap().stable.2
+        &self.autoscaler.membership.report.as_deref().unwrap().stable.message
     }
 
     /// Returns whether the last check scheduled the next one sooner than the normal interval of a second.
     pub(super) fn is_next_check_early(&self) -> bool {
-        let due = self.autoscaler.membership.due().unwrap();
+        let due = self.autoscaler.membership.checks.due.unwrap();
         self.context.clock.boot().since(due) > Duration::from_millis(500)
     }
 
@@ -377,11 +381,11 @@ impl TestCluster {
     /// member had left (M14).
     pub(super) fn delete_the_pod_that_stays(&self) {
         let membership = &self.autoscaler.membership;
-        let (Some(operation), Some(report)) = (membership.operation(), membership.report()) else {
+        let (Some(operation), Some(report)) = (membership.current.get(), membership.report.as_deref()) else {
             return;
         };
         let (advice, ordinal) = (explain::wait(operation, &Wait::LeftAndStays), operation.member.ordinal);
-        if report.stable.2.contains(&advice) && ordinal < self.replicas() {
+        if report.stable.message.contains(&advice) && ordinal < self.replicas() {
             self.brokers.pod(ordinal, false);
             self.control();
         }

@@ -44,7 +44,8 @@ async fn m15_drain_request_is_not_sent_if_the_pod_changed_since_the_check(#[case
     let is_intended = cluster
         .autoscaler
         .membership
-        .operation()
+        .current
+        .get()
         .is_some_and(|operation| operation.sent.is_some());
     assert_eq!(
         (is_intended, is_sent(&cluster)),
@@ -62,11 +63,11 @@ async fn m6_abort_starts_the_scale_down_cooldown() {
     let mut cluster = TestCluster::new(3);
     cluster.cooldown = Seconds::new(900);
     cluster.until(2, in_phase(WOULD_COMMIT)).await;
-    let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
+    let id = cluster.autoscaler.membership.current.get().unwrap().id.clone();
     cluster.annotate("abort", &id);
     cluster.until(2, |held| matches!(held, CurrentOperation::Nothing)).await;
     let mut waited = 0;
-    while !cluster.autoscaler.membership.is_busy() {
+    while !cluster.autoscaler.membership.current.is_busy() {
         cluster.turn(2).await;
         waited += 1;
         assert!(waited < 1_000, "the cooldown never ends");
@@ -89,7 +90,7 @@ async fn m4_member_is_not_forgotten_while_a_node_is_unreachable() {
         cluster.turn(2).await;
     }
     assert_eq!(
-        cluster.autoscaler.membership.report().unwrap().stable.1,
+        cluster.autoscaler.membership.report.as_deref().unwrap().stable.reason,
         reason::NODE_NOT_LOST
     );
     assert_eq!(cluster.members(), [0, 1, 2]);

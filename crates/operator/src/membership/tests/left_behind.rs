@@ -13,7 +13,7 @@ async fn m21_name_is_on_the_exclusion_list_only_while_its_member_leaves() {
         cluster.until_steady(size).await;
         assert_eq!((cluster.members(), cluster.excluded()), (members, Vec::new()));
     }
-    assert_eq!(cluster.autoscaler.membership.past().aborts.count, 0);
+    assert_eq!(cluster.autoscaler.membership.past.aborts.count, 0);
 }
 
 /// The names were on the exclusion list before their pods existed, and no operation put them there.

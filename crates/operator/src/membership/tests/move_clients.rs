@@ -171,7 +171,15 @@ async fn m24_pause_stops_the_disconnects_before_the_evaluation_that_aborts_the_l
     cluster.annotate("paused-until", "2999-01-01T00:00:00Z");
     cluster.run_membership_check().await;
     let membership = &mut cluster.autoscaler.membership;
-    membership.replace_intent(membership.intent().unwrap().clone().stopped_by(Stop::NotActive));
+    membership.evaluation.intent = Some(
+        membership
+            .evaluation
+            .intent
+            .as_ref()
+            .unwrap()
+            .clone()
+            .stopped_by(Stop::NotActive),
+    );
     for _ in 0..3 {
         cluster.run_membership_check().await;
     }

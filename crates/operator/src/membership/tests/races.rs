@@ -60,7 +60,8 @@ async fn m13_second_leave_adds_the_finalizer_despite_a_stale_watch() {
     let first = cluster
         .autoscaler
         .membership
-        .operation()
+        .current
+        .get()
         .map(|operation| operation.id.clone());
     let is_second = |operation: &Operation| Some(&operation.id) != first.as_ref() && operation.sent.is_some();
     cluster
@@ -84,7 +85,7 @@ async fn m13_second_leave_adds_the_finalizer_despite_a_stale_watch() {
 async fn m14a_abort_annotation_prevents_the_commit_even_if_the_watch_lags() {
     let mut cluster = TestCluster::new(3);
     cluster.until(2, in_phase(WOULD_COMMIT)).await;
-    let id = cluster.autoscaler.membership.operation().unwrap().id.clone();
+    let id = cluster.autoscaler.membership.current.get().unwrap().id.clone();
     cluster.pause_watch();
     cluster.annotate("abort", &id);
     for _ in 0..20 {

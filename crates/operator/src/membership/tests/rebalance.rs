@@ -42,7 +42,7 @@ impl TestCluster {
 
     /// Simulates a second during an operation or a rebalance, and otherwise the 15 seconds until the next evaluation.
     async fn next_turn(&mut self, desired: u32) {
-        if self.autoscaler.membership.due().is_none() {
+        if self.autoscaler.membership.checks.due.is_none() {
             tokio::time::advance(Duration::from_secs(14)).await;
         }
         self.turn(desired).await;
@@ -266,7 +266,15 @@ async fn m23_pause_stops_the_disconnects_without_waiting_for_an_evaluation() {
     cluster.annotate("paused-until", "2999-01-01T00:00:00Z");
     cluster.run_membership_check().await;
     let membership = &mut cluster.autoscaler.membership;
-    membership.replace_intent(membership.intent().unwrap().clone().stopped_by(Stop::NotActive));
+    membership.evaluation.intent = Some(
+        membership
+            .evaluation
+            .intent
+            .as_ref()
+            .unwrap()
+            .clone()
+            .stopped_by(Stop::NotActive),
+    );
     cluster.run_membership_check().await;
     assert_eq!(cluster.condition("AbleToRebalance").0, "RebalanceStopped");
     assert_eq!(cluster.disconnects(), before);
@@ -279,7 +287,7 @@ async fn m23_clients_move_only_once_the_load_needs_the_new_member(
     #[values(load(1.0), unread())] meanwhile: autoscaler_core::Reading,
 ) {
     let mut cluster = TestCluster::with_clients(&[100]);
-    while !in_phase(Work::Join(Join::Settling))(cluster.autoscaler.membership.current()) {
+    while !in_phase(Work::Join(Join::Settling))(&cluster.autoscaler.membership.current) {
         cluster.pass(Some(load(2.0)), &mut Vec::new()).await;
     }
     for _ in 0..90 {

@@ -21,7 +21,7 @@ async fn m9_operation_stored_by_a_newer_version_is_left_unchanged() {
     }
     assert_eq!(cluster.object()["status"]["operation"]["record"], record);
     assert_eq!(
-        cluster.autoscaler.membership.report().unwrap().stable.1,
+        cluster.autoscaler.membership.report.as_deref().unwrap().stable.reason,
         reason::OPERATION_UNREADABLE
     );
     assert!(!cluster.server.done().iter().any(|line| is_act(line)));

@@ -108,7 +108,7 @@ async fn drains(mut happens: impl FnMut(&mut TestCluster, u32) -> Reading) {
     let mut began = None;
     // The drain requests are delayed below, so that the leave spans several evaluations.
     let read = |cluster: &mut TestCluster, second| {
-        let is_leaving = matches!(cluster.autoscaler.membership.current(), CurrentOperation::Operation(current) if matches!(current.work, Work::Leave(Leave::Draining { .. })));
+        let is_leaving = matches!(&cluster.autoscaler.membership.current, CurrentOperation::Operation(current) if matches!(current.work, Work::Leave(Leave::Draining { .. })));
         if is_leaving && began.is_none() {
             began = Some(second);
         }
@@ -149,7 +149,7 @@ async fn m5_fallback_that_needs_the_member_aborts_its_leave() {
     cluster.delay_acts(std::time::Duration::from_secs(28));
     let mut has_begun = false;
     let read = |cluster: &mut TestCluster, _| {
-        has_begun |= cluster.autoscaler.membership.is_busy();
+        has_begun |= cluster.autoscaler.membership.current.is_busy();
         if has_begun { unread() } else { load(2.0) }
     };
     assert_eq!(sizes(&mut cluster, 200, read).await, [3]);
@@ -198,7 +198,7 @@ async fn m5_returning_load_aborts_a_leave_even_if_an_optional_metric_is_missing(
         cluster.take_over();
         cluster.delay_acts(std::time::Duration::from_secs(28));
         let read = |cluster: &mut TestCluster, _| {
-            load(if cluster.autoscaler.membership.is_busy() {
+            load(if cluster.autoscaler.membership.current.is_busy() {
                 3.0
             } else {
                 2.0

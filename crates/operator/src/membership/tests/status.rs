@@ -44,7 +44,7 @@ async fn decision_names_the_value_that_began_the_leave_although_the_load_has_ret
             step: 1,
             committed: true,
         });
-        if in_phase(committed)(cluster.autoscaler.membership.current()) {
+        if in_phase(committed)(&cluster.autoscaler.membership.current) {
             members = 3.0;
         }
     }

@@ -20,6 +20,6 @@ async fn m14_ready_pod_that_a_manual_scale_up_keeps_rejoins_without_being_delete
         cluster.turn(4).await;
         assert!(!cluster.stable().contains("delete"), "{}", cluster.stable());
     }
-    assert!(!cluster.autoscaler.membership.is_busy(), "{}", cluster.stable());
+    assert!(!cluster.autoscaler.membership.current.is_busy(), "{}", cluster.stable());
     assert_eq!((cluster.members(), cluster.excluded()), (vec![0, 1, 2, 3], Vec::new()));
 }

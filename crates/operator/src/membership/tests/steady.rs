@@ -93,7 +93,7 @@ async fn sizes(scenario: &Scenario, profile: &str, goal: u32) -> Vec<u32> {
         let is_there = cluster.replicas() == goal
             && scenario.raised.iter().all(|raised| *raised < second)
             && second > changes
-            && !cluster.autoscaler.membership.is_busy();
+            && !cluster.autoscaler.membership.current.is_busy();
         steady_seconds = if is_there { steady_seconds + 1 } else { 0 };
         if steady_seconds > 3 * scenario.interval {
             break;

@@ -130,7 +130,7 @@ async fn m15_recreated_lease_does_not_stop_an_operation() {
 async fn r17_operation_with_future_timestamps_continues() {
     let mut cluster = TestCluster::new(3);
     cluster.until(2, is_sent).await;
-    let mut ahead = cluster.autoscaler.membership.operation().unwrap().clone();
+    let mut ahead = cluster.autoscaler.membership.current.get().unwrap().clone();
     ahead
         .timestamps_mut()
         .for_each(|at| *at += SignedDuration::from_hours(1));

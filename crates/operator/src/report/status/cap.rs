@@ -1,7 +1,7 @@
 //! Reports the state of `spec.maxReplicasFrom` in the status (R35).
 
 use autoscaler_api::Status;
-use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_api::conditions::{ConditionType, Verdict, reason};
 use autoscaler_core::cap::Cap;
 use autoscaler_core::{PartialCause, Reading, explain};
 use jiff::Timestamp;
@@ -20,23 +20,23 @@ pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted
         return;
     }
     let verdict = acted.decided().and_then(|decided| verdict(cap, decided));
-    let generation = Some(autoscaler.snapshot.generation);
-    FeatureCondition::ReplicaCapAvailable.set(&mut status.conditions, verdict, generation, now);
+    let generation = autoscaler.snapshot.generation;
+    ConditionType::ReplicaCapAvailable.set(&mut status.conditions, verdict, generation, now);
 }
 
-fn verdict(cap: Option<Cap>, decided: &Decided) -> Option<(FeatureReason, String)> {
+fn verdict(cap: Option<Cap>, decided: &Decided) -> Option<Verdict> {
     let name = &decided.seen.spec.cap.as_ref()?.name;
     if let Some(finding) = decided.details.findings.iter().find(|finding| finding.is_about(name)) {
         let message = format!("{name} sets no cap, because {}", explain::cause(&finding.cause));
-        return Some((feature::CAP_QUERY_FAILED, message));
+        return Some(Verdict::new(reason::CAP_QUERY_FAILED, message));
     }
     Some(cap_available(cap, decided.cap_reading.as_ref()?))
 }
 
-fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String) {
+fn cap_available(cap: Option<Cap>, reading: &Reading) -> Verdict {
     let effect = match (reading, cap) {
-        (Reading::Fresh { .. }, _) => return (feature::CAP_COMPUTED, "the query of maxReplicasFrom works".to_owned()),
-        (Reading::Missing { .. }, _) => return (feature::NO_CAP, "maxReplicasFrom sets no cap".to_owned()),
+        (Reading::Fresh { .. }, _) => return Verdict::new(reason::CAP_COMPUTED, "the query of maxReplicasFrom works"),
+        (Reading::Missing { .. }, _) => return Verdict::new(reason::NO_CAP, "maxReplicasFrom sets no cap"),
         // This is usual during a scale-up, while a new pod awaits its first scrape.
         (
             Reading::Partial {
@@ -47,7 +47,7 @@ fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String)
         ) => {
             let message =
                 "the cap limits a scale-up, but causes no scale-down while the data of some pods is incomplete";
-            return (feature::CAP_COMPUTED, message.to_owned());
+            return Verdict::new(reason::CAP_COMPUTED, message);
         }
         (_, Some(cap)) => match cap.expires {
             Some(until) => format!("the last cap of {} stays until {}", cap.replicas, explain::time(until)),
@@ -59,5 +59,5 @@ fn cap_available(cap: Option<Cap>, reading: &Reading) -> (FeatureReason, String)
         "{effect}, because the query of maxReplicasFrom is unusable: {}",
         explain::reading(reading)
     );
-    (feature::CAP_QUERY_FAILED, message)
+    Verdict::new(reason::CAP_QUERY_FAILED, message)
 }

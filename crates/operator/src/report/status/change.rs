@@ -170,7 +170,7 @@ fn summary_has_problem_details(status: &Status) -> bool {
 }
 
 fn is_problem(condition: &Condition) -> bool {
-    let of = ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
+    let of = condition.type_.parse();
     of.map_or(ConditionStatus::True, ConditionType::good).as_str() != condition.status
 }
 

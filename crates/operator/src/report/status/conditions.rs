@@ -10,10 +10,7 @@
 //! The full explanation of a decision is in `status.summary`.
 
 use autoscaler_api::Mode;
-use autoscaler_api::conditions::feature::FeatureCondition;
-use autoscaler_api::conditions::{
-    ConditionStatus, ConditionType, Verdict, needs_attention, reason, reason_of_reading, set_condition,
-};
+use autoscaler_api::conditions::{ConditionStatus, ConditionType, Verdict, needs_attention, reason, reason_of_reading};
 use autoscaler_api::status::{MAX_SUMMARY, QUERY_LOOKS_WRONG, Summary};
 use autoscaler_core::decision::{Asked, MetricStep, Rescale};
 use autoscaler_core::removal::Delay;
@@ -23,9 +20,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::applied_zero;
 use crate::act::{Acted, Effect};
-use crate::api_server::snapshot::Snapshot;
 use crate::autoscaler::Autoscaler;
-use crate::autoscaler::status::{ConditionStates, Finding};
+use crate::autoscaler::status::ConditionStates;
 use crate::evaluate::blocked::Blocked;
 use crate::evaluate::decided::Decided;
 use crate::membership::state::MembershipState;
@@ -55,33 +51,21 @@ pub(crate) struct ConditionChange {
 impl ConditionChange {
     /// Returns the conditions in `after` whose status or reason differs from `before`.
     pub(crate) fn between(before: &ConditionStates, after: &[Condition]) -> Vec<Self> {
-        let named = |condition: &Condition| ConditionType::ALL.into_iter().find(|of| of.as_str() == condition.type_);
-        let good = |condition: &Condition, of: ConditionType| condition.status == of.good().as_str();
-        let ready = after
-            .iter()
-            .find(|condition| named(condition) == Some(ConditionType::Ready));
+        let ready = ConditionType::Ready.find(after);
         // `ScalingActive` reports the cause of `NoUsableMetric`, even if another problem of `Ready` has hidden it so far.
         let lacks_metrics = ready.is_some_and(|it| it.reason == reason::NO_USABLE_METRIC && !before.contains(it));
-        let changed = |condition: &&Condition| {
-            !before.contains(condition) || lacks_metrics && named(condition) == Some(ConditionType::ScalingActive)
-        };
         let change = |condition: &Condition| {
-            let (name, good, causes_event) = if let Some(of) = named(condition) {
-                (of.as_str(), good(condition, of), causes_event(of, condition, ready))
-            } else {
-                let of = FeatureCondition::ALL.iter().find(|of| of.as_str() == condition.type_)?;
-                let has = |status: ConditionStatus| condition.status == status.as_str();
-                (of.as_str(), has(ConditionStatus::True), !has(ConditionStatus::Unknown))
-            };
-            Some(Self {
-                condition: name,
+            let of: ConditionType = condition.type_.parse().ok()?;
+            let is_changed = !before.contains(condition) || lacks_metrics && of == ConditionType::ScalingActive;
+            is_changed.then(|| Self {
+                condition: of.as_str(),
                 reason: condition.reason.clone(),
                 message: condition.message.clone(),
-                good,
-                causes_event,
+                good: condition.status == of.good().as_str(),
+                causes_event: causes_event(of, condition, ready),
             })
         };
-        after.iter().filter(changed).filter_map(change).collect()
+        after.iter().filter_map(change).collect()
     }
 }
 
@@ -103,6 +87,12 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
         ConditionType::ScalingActive => ready.is_some_and(|ready| ready.reason == reason::NO_USABLE_METRIC),
         // The phases of an operation have their own events.
         ConditionType::MembershipStable => needs_attention(&condition.reason),
+        ConditionType::SchedulesValid
+        | ConditionType::ForecastAvailable
+        | ConditionType::AbleToSelectPods
+        | ConditionType::ReplicaCapAvailable
+        | ConditionType::AbleToRebalance
+        | ConditionType::ReplicasKept => condition.status != ConditionStatus::Unknown.as_str(),
     }
 }
 
@@ -114,92 +104,63 @@ pub(super) fn update(
     summary: &Summary,
     now: Timestamp,
 ) {
-    let findings = match acted {
-        Acted::Blocked(blocked) => blocked_findings(blocked),
+    let verdicts = match acted {
+        Acted::Blocked(blocked) => ConditionType::OF_ALL.map(|condition| while_blocked(condition, blocked)),
         Acted::Decided { decided, effect } => {
             let limited = scaling_limited(decided);
             let able = able_to_scale(conditions, &autoscaler.membership, decided, effect, &limited);
-            [
-                (ConditionType::Ready, ready(decided, summary)),
-                (ConditionType::ScalingActive, scaling_active(decided)),
-                (ConditionType::AbleToScale, able),
-                (ConditionType::ScalingLimited, limited),
-            ]
+            [ready(decided, summary), scaling_active(decided), able, limited]
         }
     };
-    set_conditions(conditions, findings, &autoscaler.snapshot, now);
-}
-
-/// Sets these conditions for the generation of `snapshot`.
-pub(crate) fn set_conditions(
-    conditions: &mut Vec<Condition>,
-    findings: impl IntoIterator<Item = (ConditionType, Finding)>,
-    snapshot: &Snapshot,
-    now: Timestamp,
-) {
-    for (condition, (status, reason, message)) in findings {
-        let verdict = Verdict {
-            condition,
-            status,
-            reason,
-            message,
-            observed_generation: Some(snapshot.generation),
-        };
-        set_condition(conditions, verdict, now);
+    for (condition, verdict) in ConditionType::OF_ALL.into_iter().zip(verdicts) {
+        condition.set(conditions, Some(verdict), autoscaler.snapshot.generation, now);
     }
 }
 
 /// The message of `ScalingLimited` when the autoscaler is blocked or paused.
 const NO_DECISION: &str = "no decision was made, so no limit applies";
 
-/// Returns the conditions of a blocked autoscaler. `Ready` has the cause, and the others state its consequence.
-fn blocked_findings(blocked: &Blocked) -> [(ConditionType, Finding); 4] {
-    ConditionType::OF_ALL.map(|condition| {
-        let status = [ConditionStatus::False, ConditionStatus::True, ConditionStatus::Unknown]
-            .into_iter()
-            .find(|status| reason::is_documented(condition, *status, blocked.reason));
-        let reason = status.map_or(reason::NOT_EVALUATED, |_| blocked.reason);
-        let status = status.unwrap_or(ConditionStatus::Unknown);
-        let message = match (condition, status) {
-            (ConditionType::Ready, _) => blocked.message.as_str(),
-            (ConditionType::ScalingActive, _) => "the metrics are not used; see the Ready condition",
-            (ConditionType::AbleToScale, ConditionStatus::False) => {
-                "the operator cannot scale the target; see the Ready condition"
-            }
-            (ConditionType::AbleToScale, _) => "the operator has not tried to scale the target",
-            _ => NO_DECISION,
-        };
-        (condition, (status, reason, message.to_owned()))
-    })
+/// Returns a condition of a blocked autoscaler. `Ready` has the cause, and the others state its consequence.
+fn while_blocked(condition: ConditionType, blocked: &Blocked) -> Verdict {
+    let status = reason::status_of(condition, blocked.reason);
+    let message = match (condition, status) {
+        (ConditionType::Ready, _) => blocked.message.as_str(),
+        (ConditionType::ScalingActive, _) => "the metrics are not used; see the Ready condition",
+        (ConditionType::AbleToScale, Some(ConditionStatus::False)) => {
+            "the operator cannot scale the target; see the Ready condition"
+        }
+        (ConditionType::AbleToScale, _) => "the operator has not tried to scale the target",
+        _ => NO_DECISION,
+    };
+    Verdict::new(status.map_or(reason::NOT_EVALUATED, |_| blocked.reason), message)
 }
 
-fn ready(decided: &Decided, summary: &Summary) -> Finding {
+fn ready(decided: &Decided, summary: &Summary) -> Verdict {
     if let Some((_, message)) = &decided.fight {
-        return (ConditionStatus::False, reason::CONTENDED, message.clone());
+        return Verdict::new(reason::CONTENDED, message.clone());
     }
     let decision = &decided.decision;
-    let working = |reason, message: &str| (ConditionStatus::True, reason, message.to_owned());
     let unless_suspicious = |reason, message| {
         if decided.seen.spec.has_likely_mistake {
-            return working(reason, QUERY_LOOKS_WRONG);
+            return Verdict::new(reason, QUERY_LOOKS_WRONG);
         }
-        working(reason, message)
+        Verdict::new(reason, message)
     };
-    let (status, reason, message) = match unreadable(decision) {
-        _ if decision.is_disabled() => working(
+    let mut verdict = match unreadable(decision) {
+        _ if decision.is_disabled() => Verdict::new(
             reason::SCALING_DISABLED,
             "the autoscaler is paused; scale the target to 1 or more to resume",
         ),
-        Some(_) if decided.seen.spec.is_ready_without_metrics => working(
+        Some(_) if decided.seen.spec.is_ready_without_metrics => Verdict::new(
             reason::NO_USABLE_METRIC,
             "the autoscaler waits for a usable metric; see the ScalingActive condition",
         ),
-        Some(reason) => (ConditionStatus::False, reason, no_usable_metric(decided)),
+        Some(reason) => Verdict::new(reason, no_usable_metric(decided)),
         None if decided.seen.mode == Mode::DryRun => unless_suspicious(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
-        None if decision.metrics().len() == 0 => working(working_reason(decision), NO_METRIC_USED),
+        None if decision.metrics().len() == 0 => Verdict::new(working_reason(decision), NO_METRIC_USED),
         None if decision.stays_asleep() => {
             unless_suspicious(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
@@ -207,8 +168,10 @@ fn ready(decided: &Decided, summary: &Summary) -> Finding {
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary.explanation();
-    let is_clipped = summary.chars().count() > MAX_SUMMARY;
-    (status, reason, if is_clipped { summary } else { message })
+    if summary.chars().count() > MAX_SUMMARY {
+        verdict.message = summary;
+    }
+    verdict
 }
 
 /// The message for a decision that has used no metric.
@@ -242,24 +205,24 @@ fn no_usable_metric(Decided { decision, seen, .. }: &Decided) -> String {
     parts.join("; ")
 }
 
-fn scaling_active(decided: &Decided) -> Finding {
+fn scaling_active(decided: &Decided) -> Verdict {
     let decision = &decided.decision;
     if decision.is_disabled() {
         let message = "the metrics are not used while the autoscaler is paused";
-        return (ConditionStatus::False, reason::SCALING_DISABLED, message.to_owned());
+        return Verdict::new(reason::SCALING_DISABLED, message);
     }
     let usable = usable_metrics(decision);
     if let Some(reason) = unreadable(decision) {
         if decided.seen.spec.is_ready_without_metrics {
-            return (ConditionStatus::False, reason, no_usable_metric(decided));
+            return Verdict::new(reason, no_usable_metric(decided));
         }
-        return (ConditionStatus::False, reason, usable);
+        return Verdict::new(reason, usable);
     }
     if decided.seen.mode == Mode::DryRun {
         // Include every metric's value. A dry run never scales, so only a change to this message causes its status to
         // be written again (R24).
         let message = format!("{usable}; {}", explain::metrics(decision));
-        return (ConditionStatus::False, reason::DRY_RUN, message);
+        return Verdict::new(reason::DRY_RUN, message);
     }
     // Add the metrics that neither the summary nor `ScalingLimited` describes.
     let summary = explain::summary(decision);
@@ -269,7 +232,7 @@ fn scaling_active(decided: &Decided) -> Finding {
         .map(|step| explain::metric_of(decision, step))
         .filter(|description| !summary.contains(description))
         .fold(usable, |message, description| message + "; " + &description);
-    (ConditionStatus::True, working_reason(decision), message)
+    Verdict::new(working_reason(decision), message)
 }
 
 /// Lists the metrics by name, such as "usable metrics: load; unusable metrics: queue (Failed)".
@@ -316,28 +279,24 @@ fn able_to_scale(
     membership: &MembershipState,
     decided: &Decided,
     effect: &Effect,
-    limited: &Finding,
-) -> Finding {
+    limited: &Verdict,
+) -> Verdict {
     let decision = &decided.decision;
     // With `spec.membership`, a membership operation writes the replicas, so a failed write is in its report.
-    if let Some(why) = membership.report().and_then(|report| report.refused.clone()) {
-        return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, why);
+    if let Some(why) = membership.report.as_deref().and_then(|report| report.refused.clone()) {
+        return Verdict::new(reason::FAILED_UPDATE_SCALE, why);
     }
     match effect {
         Effect::Scaled { from: _, to } => {
-            return (
-                ConditionStatus::True,
-                reason::SUCCEEDED_RESCALE,
-                explain::rescaled(decision, *to),
-            );
+            return Verdict::new(reason::SUCCEEDED_RESCALE, explain::rescaled(decision, *to));
         }
         Effect::Failed(error @ TargetError::Forbidden(_)) => {
-            return (ConditionStatus::False, reason::FORBIDDEN, error.to_string());
+            return Verdict::new(reason::FORBIDDEN, error.to_string());
         }
-        Effect::Failed(error) => return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, error.to_string()),
+        Effect::Failed(error) => return Verdict::new(reason::FAILED_UPDATE_SCALE, error.to_string()),
         Effect::Superseded => {
             let message = "the target kept changing during the evaluation; the operator retries at the next evaluation";
-            return (ConditionStatus::False, reason::FAILED_UPDATE_SCALE, message.to_owned());
+            return Verdict::new(reason::FAILED_UPDATE_SCALE, message);
         }
         Effect::Held | Effect::Queued => {}
     }
@@ -346,32 +305,23 @@ fn able_to_scale(
         _ => None,
     });
     match window {
-        Some((Direction::Down, limit)) => (
-            ConditionStatus::True,
-            reason::SCALE_DOWN_STABILIZED,
-            window_message(limit, limited),
-        ),
-        Some((Direction::Up, limit)) => (
-            ConditionStatus::True,
-            reason::SCALE_UP_STABILIZED,
-            window_message(limit, limited),
-        ),
+        Some((Direction::Down, limit)) => Verdict::new(reason::SCALE_DOWN_STABILIZED, window_message(limit, limited)),
+        Some((Direction::Up, limit)) => Verdict::new(reason::SCALE_UP_STABILIZED, window_message(limit, limited)),
         // Keep the message of the last successful scale write until the condition gets another reason.
         None => match rescaled(stored) {
-            Some(message) => (ConditionStatus::True, reason::SUCCEEDED_RESCALE, message),
-            None => (
-                ConditionStatus::True,
+            Some(message) => Verdict::new(reason::SUCCEEDED_RESCALE, message),
+            None => Verdict::new(
                 reason::READY_FOR_NEW_SCALE,
-                "the replicas can be changed, and no stabilization window holds them".to_owned(),
+                "the replicas can be changed, and no stabilization window holds them",
             ),
         },
     }
 }
 
 /// Describes a stabilization window. Omits that the history is uncertain if `ScalingLimited` already reports that.
-fn window_message(window: &Limit, (_, _, limited): &Finding) -> String {
+fn window_message(window: &Limit, limited: &Verdict) -> String {
     let mut window = window.clone();
-    let is_repeated = explain::limit(&window) == *limited;
+    let is_repeated = explain::limit(&window) == limited.message;
     if let LimitCause::Window { uncertain, .. } = &mut window.cause {
         *uncertain &= !is_repeated;
     }
@@ -380,16 +330,14 @@ fn window_message(window: &Limit, (_, _, limited): &Finding) -> String {
 
 /// Returns the stored message of `AbleToScale` if its reason is `SucceededRescale`.
 fn rescaled(stored: &[Condition]) -> Option<String> {
-    let last = stored
-        .iter()
-        .find(|condition| condition.type_ == ConditionType::AbleToScale.as_str())?;
+    let last = ConditionType::AbleToScale.find(stored)?;
     (last.reason == reason::SUCCEEDED_RESCALE).then(|| last.message.clone())
 }
 
 /// Busy pods come first, because they are the last limit. A cap is always reported, because it hides the real demand.
-fn scaling_limited(decided: &Decided) -> Finding {
+fn scaling_limited(decided: &Decided) -> Verdict {
     if let Some(message) = applied_zero(decided) {
-        return (ConditionStatus::True, reason::ZERO_REPLICAS_APPLIED, message);
+        return Verdict::new(reason::ZERO_REPLICAS_APPLIED, message);
     }
     if let Some(direction) = decided.fight.as_ref().and_then(|(fight, _)| fight.delays) {
         let reason = match direction {
@@ -397,45 +345,39 @@ fn scaling_limited(decided: &Decided) -> Finding {
             Direction::Down => reason::SCALE_DOWN_LIMIT,
         };
         let why = "the change waits, because another writer reverts the operator's changes; see the Ready condition";
-        return (ConditionStatus::True, reason, why.to_owned());
+        return Verdict::new(reason, why);
     }
     let decision = &decided.decision;
     let delay = decision.trail.removal.as_ref().and_then(|removal| removal.delay);
-    let (status, reason, message) = match delay.zip(explain::pod_delay(decision)) {
-        Some((Delay::Marking | Delay::PreviousStep, why)) => (ConditionStatus::True, reason::SELECTING_PODS, why),
-        Some((_, why)) => (ConditionStatus::True, reason::WAITING_FOR_BUSY_PODS, why),
+    let verdict = match delay.zip(explain::pod_delay(decision)) {
+        Some((Delay::Marking | Delay::PreviousStep, why)) => Verdict::new(reason::SELECTING_PODS, why),
+        Some((_, why)) => Verdict::new(reason::WAITING_FOR_BUSY_PODS, why),
         None => other_limit(decision),
     };
     match explain::cap(decision) {
-        Some(cap) if status == ConditionStatus::False => (ConditionStatus::True, reason::CAPPED_BY_QUERY, cap),
-        Some(cap) => (status, reason, format!("{message}; {cap}")),
-        None => (status, reason, message),
+        Some(cap) if verdict.reason == reason::DESIRED_WITHIN_RANGE => Verdict::new(reason::CAPPED_BY_QUERY, cap),
+        Some(cap) => Verdict::new(verdict.reason, format!("{}; {cap}", verdict.message)),
+        None => verdict,
     }
 }
 
-fn other_limit(decision: &Decision) -> Finding {
+fn other_limit(decision: &Decision) -> Verdict {
     if decision.is_disabled() {
-        return (ConditionStatus::Unknown, reason::NOT_EVALUATED, NO_DECISION.to_owned());
+        return Verdict::new(reason::NOT_EVALUATED, NO_DECISION);
     }
     let is_unread = matches!(decision.trail.asked, Asked::Unread { .. });
     let has_other_limit =
         decision.limits().any(|limit| limit_reason(limit).is_some()) || explain::blocking(decision).is_some();
     if let Some(schedule) = explain::scheduled(decision).filter(|_| is_unread || !has_other_limit) {
-        return (ConditionStatus::True, reason::SCHEDULED, schedule);
+        return Verdict::new(reason::SCHEDULED, schedule);
     }
     if let Some(floor) = decision.floor() {
         let message = format!("fallback.minReplicas ({floor}) applies, because no metric is usable");
-        return (ConditionStatus::True, reason::FALLBACK_ACTIVE, message);
+        return Verdict::new(reason::FALLBACK_ACTIVE, message);
     }
     if is_unread {
         // A replica count outside the bounds is corrected even without a usable metric.
-        let unread = || {
-            (
-                ConditionStatus::True,
-                reason::NO_USABLE_METRIC,
-                explain::unread(decision),
-            )
-        };
+        let unread = || Verdict::new(reason::NO_USABLE_METRIC, explain::unread(decision));
         return corrected(decision).unwrap_or_else(unread);
     }
     // Do not report `minReplicas` or `maxReplicas` while a stabilization window keeps the replica count from reaching
@@ -454,64 +396,40 @@ fn other_limit(decision: &Decision) -> Finding {
     // `maxReplicas` comes before a metric that blocks scaling down, because a shortage of replicas is more urgent.
     match (limit, explain::blocking(decision)) {
         (Some((reason::TOO_MANY_REPLICAS, limit)), Some(blocking)) => {
-            return (
-                ConditionStatus::True,
-                reason::TOO_MANY_REPLICAS,
-                format!("{limit}; {blocking}"),
-            );
+            return Verdict::new(reason::TOO_MANY_REPLICAS, format!("{limit}; {blocking}"));
         }
         (_, Some(blocking)) => {
-            return (
-                ConditionStatus::True,
-                if_faulty(reason::SCALE_DOWN_BLOCKED_BY_METRIC),
-                blocking,
-            );
+            return Verdict::new(if_faulty(reason::SCALE_DOWN_BLOCKED_BY_METRIC), blocking);
         }
-        (Some((reason, limit)), None) => return (ConditionStatus::True, reason, limit),
+        (Some((reason, limit)), None) => return Verdict::new(reason, limit),
         (None, None) => {}
     }
     if let Some(estimated) = explain::estimated(decision) {
-        return (
-            ConditionStatus::True,
-            if_faulty(reason::SCALE_DOWN_LIMITED_BY_METRIC),
-            estimated,
-        );
+        return Verdict::new(if_faulty(reason::SCALE_DOWN_LIMITED_BY_METRIC), estimated);
     }
-    if let Some(finding) = corrected(decision) {
-        return finding;
+    if let Some(verdict) = corrected(decision) {
+        return verdict;
     }
     if let Some(why) = explain::last_replica(decision).filter(|_| decision.desired.get() == 1) {
-        return (ConditionStatus::True, reason::LAST_REPLICA_STAYS, why);
+        return Verdict::new(reason::LAST_REPLICA_STAYS, why);
     }
     if let Some(step) = decision.metrics().find(|step| step.awaits_replicas()) {
-        return (ConditionStatus::True, reason::AWAITING_REPLICAS, explain::metric(step));
+        return Verdict::new(reason::AWAITING_REPLICAS, explain::metric(step));
     }
     if let Some(step) = decision.limited_latency() {
-        return (
-            ConditionStatus::True,
-            reason::AWAITING_SAMPLES,
-            explain::metric_of(decision, step),
-        );
+        return Verdict::new(reason::AWAITING_SAMPLES, explain::metric_of(decision, step));
     }
-    (
-        ConditionStatus::False,
-        reason::DESIRED_WITHIN_RANGE,
-        explain::asked(decision),
-    )
+    Verdict::new(reason::DESIRED_WITHIN_RANGE, explain::asked(decision))
 }
 
-fn corrected(decision: &Decision) -> Option<Finding> {
+fn corrected(decision: &Decision) -> Option<Verdict> {
     let Rescale { from, to } = decision.trail.corrected?;
     let reason = if from > to {
         reason::TOO_MANY_REPLICAS
     } else {
         reason::TOO_FEW_REPLICAS
     };
-    Some((
-        ConditionStatus::True,
-        reason,
-        explain::reason(decision).unwrap_or_default(),
-    ))
+    Some(Verdict::new(reason, explain::reason(decision).unwrap_or_default()))
 }
 
 /// Returns the `ScalingLimited` reason for a limit. Returns `None` for a stabilization window, which `AbleToScale`

@@ -1,7 +1,7 @@
 //! Reports the schedules and the forecasts in the status (R32, R33).
 
 use autoscaler_api::Status;
-use autoscaler_api::conditions::feature::{self, FeatureCondition, FeatureReason};
+use autoscaler_api::conditions::{ConditionType, Verdict, reason};
 use autoscaler_api::convert::Calendar;
 use autoscaler_core::{FailureClass, explain};
 use autoscaler_evaluation::spec::Planning;
@@ -19,16 +19,16 @@ pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted
     let scheduled = spec.map(|spec| spec.scheduled(now)).unwrap_or_default();
     status.active_schedules = scheduled.active.iter().map(explain::schedule).collect();
     status.next_schedule = scheduled.next.as_ref().map(explain::next_schedule);
-    let generation = Some(autoscaler.snapshot.generation);
-    let mut set = |condition: FeatureCondition, verdict| {
+    let generation = autoscaler.snapshot.generation;
+    let mut set = |condition: ConditionType, verdict| {
         condition.set(&mut status.conditions, verdict, generation, now);
     };
-    set(FeatureCondition::SchedulesValid, planning.and_then(schedules_valid));
+    set(ConditionType::SchedulesValid, planning.and_then(schedules_valid));
     match acted {
-        Acted::Decided { decided, .. } => set(FeatureCondition::ForecastAvailable, forecast_available(decided)),
+        Acted::Decided { decided, .. } => set(ConditionType::ForecastAvailable, forecast_available(decided)),
         // Keep the condition, because a brief problem must not restart the timer of its alert.
         Acted::Blocked(blocked) if blocked.is_transient() => {}
-        Acted::Blocked(_) => set(FeatureCondition::ForecastAvailable, None),
+        Acted::Blocked(_) => set(ConditionType::ForecastAvailable, None),
     }
 }
 
@@ -36,49 +36,53 @@ pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted
 pub(super) fn no_forecast(decided: &Decided, metric: &str) -> Option<String> {
     let obstacle = decided.seen.spec.planning.as_ref()?.obstacle(metric).map(str::to_owned);
     let mut missing = decided.missing_forecasts.iter();
-    let why = obstacle.or_else(|| missing.find(|(name, _)| name == metric).map(|(_, why)| describe(why).1))?;
+    let why = obstacle.or_else(|| {
+        missing
+            .find(|(name, _)| name == metric)
+            .map(|(_, why)| describe(why).message)
+    })?;
     Some(format!("metric {metric} has no forecast, because {why}"))
 }
 
-fn schedules_valid(planning: &Planning) -> Option<(FeatureReason, String)> {
+fn schedules_valid(planning: &Planning) -> Option<Verdict> {
     let Calendar {
         errors, ineffective, ..
     } = &planning.calendar;
     let errors: Vec<String> = errors.iter().chain(ineffective).map(ToString::to_string).collect();
     if !errors.is_empty() {
-        return Some((feature::INVALID_SCHEDULE, errors.join("; ")));
+        return Some(Verdict::new(reason::INVALID_SCHEDULE, errors.join("; ")));
     }
     let message = "the time zone and all schedules are valid";
     planning
         .has_times
-        .then(|| (feature::VALID_SCHEDULES, message.to_owned()))
+        .then(|| Verdict::new(reason::VALID_SCHEDULES, message))
 }
 
 /// Returns no condition while a schedule switches the target off, because its metrics then have no value.
-fn forecast_available(decided: &Decided) -> Option<(FeatureReason, String)> {
+fn forecast_available(decided: &Decided) -> Option<Verdict> {
     let planning = decided.seen.spec.planning.as_ref()?;
     if !planning.has_forecast || decided.details.scheduled.is_off() {
         return None;
     }
     let reason = match decided.missing_forecasts.first() {
-        Some((_, why)) => describe(why).0,
-        None if decided.details.forecasts.is_empty() => feature::NO_FORECASTABLE_METRIC,
-        None => feature::FORECAST_COMPUTED,
+        Some((_, why)) => describe(why).reason,
+        None if decided.details.forecasts.is_empty() => reason::NO_FORECASTABLE_METRIC,
+        None => reason::FORECAST_COMPUTED,
     };
     let parts = decided.seen.spec.policy.metrics.iter().map(|metric| {
         no_forecast(decided, &metric.name).unwrap_or_else(|| format!("metric {} has a forecast", metric.name))
     });
-    Some((reason, parts.collect::<Vec<_>>().join("; ")))
+    Some(Verdict::new(reason, parts.collect::<Vec<_>>().join("; ")))
 }
 
-fn describe(why: &Unavailable) -> (FeatureReason, String) {
-    let (reason, text) = match why {
-        Unavailable::Loading => (feature::LOADING_HISTORY, "the operator is still fetching its history"),
-        Unavailable::TooFewDays => (
-            feature::NOT_ENOUGH_HISTORY,
+fn describe(why: &Unavailable) -> Verdict {
+    match why {
+        Unavailable::Loading => Verdict::new(reason::LOADING_HISTORY, "the operator is still fetching its history"),
+        Unavailable::TooFewDays => Verdict::new(
+            reason::NOT_ENOUGH_HISTORY,
             "fewer than 2 of the last 7 days have data for this time of day",
         ),
-        Unavailable::NoRecentValue => (feature::NOT_ENOUGH_HISTORY, "it has had no value for 15 minutes"),
+        Unavailable::NoRecentValue => Verdict::new(reason::NOT_ENOUGH_HISTORY, "it has had no value for 15 minutes"),
         Unavailable::Failed(failure) => {
             let mut text = format!(
                 "the range query for its history failed: {}",
@@ -87,8 +91,7 @@ fn describe(why: &Unavailable) -> (FeatureReason, String) {
             if matches!(failure.class, FailureClass::Execution | FailureClass::Timeout) {
                 text.push_str("; if the query reads many series, replace it with a recording rule");
             }
-            return (feature::HISTORY_QUERY_FAILED, text);
+            Verdict::new(reason::HISTORY_QUERY_FAILED, text)
         }
-    };
-    (reason, text.to_owned())
+    }
 }

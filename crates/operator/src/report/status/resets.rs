@@ -1,7 +1,7 @@
 //! Reports a writer that resets the replica count, and one that keeps doing so at any speed (R22).
 
 use autoscaler_api::ReplicasReset;
-use autoscaler_api::conditions::feature::{FeatureCondition, REPEATED_RESETS};
+use autoscaler_api::conditions::{ConditionType, Verdict, reason};
 use autoscaler_api::{Mode, Status};
 use autoscaler_core::{Replicas, explain};
 use jiff::{SignedDuration, Timestamp};
@@ -81,10 +81,10 @@ pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted
             return;
         };
         let message = format!("the replica count keeps being reset; at {}, {why}", explain::time(now));
-        verdict = Some((REPEATED_RESETS, message));
+        verdict = Some(Verdict::new(reason::REPEATED_RESETS, message));
     }
-    let generation = Some(autoscaler.snapshot.generation);
-    FeatureCondition::ReplicasKept.set(&mut status.conditions, verdict, generation, now);
+    let generation = autoscaler.snapshot.generation;
+    ConditionType::ReplicasKept.set(&mut status.conditions, verdict, generation, now);
 }
 
 #[cfg(test)]

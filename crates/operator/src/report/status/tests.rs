@@ -328,9 +328,7 @@ fn missing_samples_cause_no_warning_once_the_leaving_member_may_have_stopped(
         "1 {phase} id=x epoch=1 target=t-1 size=3>2>2 floor=1 member=2/uid-2/web-2 with=uid-0 reached=2 digest=d \
          step=soft/rup step=hard/c began=1795348773500 since=1795348774500"
     );
-    autoscaler
-        .membership
-        .update_operation(Operation::decode(&record).unwrap());
+    autoscaler.membership.current.set(Operation::decode(&record).unwrap());
     let reading = Reading::Partial {
         value: Quantity::from_units(100),
         cause: PartialCause::FewerSeries { now: 2, before: 3 },

@@ -39,7 +39,7 @@ impl TestCluster {
     /// Injects a decision for `desired` replicas, made when the target had `replicas`.
     pub(in crate::membership::tests) fn decide_at(&mut self, replicas: u32, desired: u32) {
         let intent = self.intent_at(replicas, desired);
-        self.autoscaler.membership.replace_intent(intent);
+        self.autoscaler.membership.evaluation.intent = Some(intent);
     }
 
     pub(super) fn intent_at(&self, replicas: u32, desired: u32) -> Intent {

@@ -1,0 +1,34 @@
+//! What membership checks know of the last evaluation.
+
+use autoscaler_api::ScaleTargetRef;
+
+use super::intent::Intent;
+use crate::api_server::snapshot::Snapshot;
+
+/// The input that membership checks get from the last evaluation.
+#[derive(Debug, Default)]
+pub(crate) struct LastEvaluation {
+    pub intent: Option<Intent>,
+    /// The explanation of the decision, with the metric's value. It is not part of `intent`, because a new value alone
+    /// needs no check.
+    pub explanation: Option<Box<str>>,
+    /// Whether no membership check has seen `intent` yet. Checks run more often than evaluations, and each decision
+    /// must be counted only once.
+    pub is_new: bool,
+    /// The last decision for which a membership check found nothing to do, for example because the profile does not
+    /// allow the desired member count.
+    pub satisfied: Option<Intent>,
+    /// The target from the last readable spec.
+    pub reference: Option<ScaleTargetRef>,
+}
+
+impl LastEvaluation {
+    /// Sets the result that checks use, without counting it as a new decision. Also updates the target, if the spec
+    /// names one.
+    pub(crate) fn set(&mut self, snapshot: &Snapshot, intent: Intent) {
+        self.intent = Some(intent);
+        if let Some(reference) = &snapshot.reference {
+            self.reference = Some(reference.clone());
+        }
+    }
+}
