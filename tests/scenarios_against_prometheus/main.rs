@@ -13,8 +13,8 @@ use std::path::Path;
 use std::time::Duration;
 use std::{env, fs};
 
-use autoscaler_core::{Cause, Reading, Replicas, WhenMissing, WhenNan};
-use autoscaler_promql::{Checked, ProbeContext, Prometheus, SourceConfig, Workload};
+use autoscaler_core::{Cause, Measured, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_promql::{ProbeContext, Prometheus, SourceConfig, Workload};
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use futures::{StreamExt, stream};
 use jiff::SignedDuration;
@@ -152,7 +152,7 @@ fn contexts(metric: &Metric) -> [ProbeContext; 2] {
 }
 
 /// Removes the details that only messages show, because scenarios do not compute them.
-fn comparable(mut checked: Checked) -> Checked {
+fn comparable(mut checked: Measured) -> Measured {
     if let Reading::Failed(failure) = &mut checked.reading {
         failure.detail = None;
     }
@@ -182,7 +182,7 @@ impl Comparison<'_> {
         let contexts = contexts(metric);
         let own = probes.measure(&pods, false, &contexts[0]);
         let pods = pods.iter().map(String::as_str).collect();
-        let theirs = client.measure(query, &pods, &contexts[0], deadline).await.checked;
+        let theirs = client.measure(query, &pods, &contexts[0], deadline).await;
         let mut pairs = vec![(own.clone(), comparable(theirs.clone()))];
         for context in &contexts {
             let found = client.probe(query, theirs.clone(), context, deadline).await;

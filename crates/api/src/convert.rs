@@ -54,11 +54,12 @@ impl Spec {
             fallback: fallback(self)?,
             interval: seconds("spec.intervalSeconds", self.interval_seconds, 1, MAX_INTERVAL_SECONDS)?,
             growth_settle: GROWTH_SETTLE,
+            queue: self.queue_policy()?,
         })
     }
 
     /// Validates the queue, if there is one, and converts it to the settings of the core.
-    pub fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
+    fn queue_policy(&self) -> Result<Option<QueuePolicy>, SpecError> {
         let Some(queue) = &self.queue else { return Ok(None) };
         let mut policy = queue::settings(queue, self.min_replicas == 0)?;
         let scale_up = self.behavior.as_ref().and_then(|behavior| behavior.scale_up.as_ref());

@@ -6,9 +6,9 @@
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples, WarmUp};
 use autoscaler_core::policy::GROWTH_SETTLE;
 use autoscaler_core::{
-    Bounds, Change, ChangeCause, Cooldown, Decision, Evidence, History, MetricPolicy, MetricReading, Observation,
-    Policy, Quantity, RatePolicy, Reading, Replicas, ScalingRules, Seconds, Standing, Target, TargetKind, WhenMissing,
-    WhenNan, decide, explain,
+    Bounds, Change, ChangeCause, Cooldown, Decision, Evidence, History, Measured, MetricPolicy, Observation, Policy,
+    Quantity, RatePolicy, Reading, Replicas, ScalingRules, Seconds, Target, TargetKind, WhenMissing, WhenNan, decide,
+    explain,
 };
 use divan::Bencher;
 use jiff::{SignedDuration, Timestamp};
@@ -119,6 +119,7 @@ fn policy() -> Policy {
         fallback: None,
         interval: Seconds::new(15),
         growth_settle: GROWTH_SETTLE,
+        queue: None,
     }
 }
 
@@ -149,17 +150,15 @@ fn observation(percent: i64) -> Observation {
         replicas: Replicas::new(REPLICAS),
         ready: Some(Replicas::new(REPLICAS)),
         pods: Some(names.iter().map(pod).collect()),
-        rollout: None,
-        readings: vec![
-            MetricReading::one("metric-0", fresh(percent)),
-            MetricReading::one("metric-1", fresh(total)),
-            MetricReading {
-                pods: Some(samples),
-                ..MetricReading::one("metric-2", fresh(total))
+        metrics: vec![
+            Measured::new(fresh(percent)),
+            Measured::new(fresh(total)),
+            Measured {
+                samples: Some(samples),
+                ..Measured::new(fresh(total))
             },
         ],
-        clock_skew: None,
-        standing: Standing::Acts,
+        ..Observation::default()
     }
 }
 

@@ -12,9 +12,9 @@
 //! 7. **Cool down** after a change (R19).
 //! 8. **Lock** scaling down (R2, R17, R18, R38).
 //! 9. **Spare** busy pods (R34).
-//! 10. **Finish** the decision. Only this step chooses the findings of its trail; the others never change a finding.
+//! 10. **Finish** the decision: keep the findings that explain it, and wait in a **fight** with another writer (R22).
 //!
-//! The precedence is: paused > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica count outside the
+//! The precedence is: paused > fight > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica count outside the
 //! bounds is always corrected first. Every later step returns a count between the corrected count (`base`) and the
 //! recommendation, and overrides the steps before it.
 
@@ -24,6 +24,7 @@ mod cap;
 mod check;
 mod cool_down;
 mod estimate;
+mod fight;
 mod finish;
 mod latency;
 mod limit_rate;
@@ -42,50 +43,19 @@ use jiff::Timestamp;
 
 use crate::decision::{Asked, Trail};
 use crate::history::Sleep;
-use crate::{Cause, Decision, Details, Direction, Finding, History, Limit, Observation, Policy, Replicas, Startup};
+use crate::queue::{QueueLoad, QueuePart, slots_of};
+use crate::{
+    Cause, Decision, Direction, Failure, FailureClass, History, Limit, Measured, MetricPolicy, Observation, Policy,
+    Reading, Replicas,
+};
 
-/// Decides how many replicas the target should have now, from its metrics alone: [`decide_with`] without details.
+/// Decides how many replicas the target should have now.
 ///
 /// `history` is the stored history, and the decision contains the history to store next. After scaling the target, the
 /// caller must record the change with [`History::record_change`].
 pub fn decide(policy: &Policy, observation: &Observation, history: &History, now: Timestamp) -> Decision {
-    decide_with(policy, observation, &Details::default(), history, now)
-}
-
-/// Decides like [`decide`], with further inputs. [`Inputs`](crate::Inputs) derives those that follow from the readings.
-pub fn decide_with(
-    policy: &Policy,
-    observation: &Observation,
-    details: &Details,
-    history: &History,
-    now: Timestamp,
-) -> Decision {
-    run_steps(policy, observation, details, Transitions::default(), history, now)
-}
-
-/// The replicas that are starting or leaving, which the released [`Details`] has no field for.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Transitions<'a> {
-    /// How far the replicas have started. Without it, all are assumed to have.
-    pub startup: Option<Startup>,
-    /// The name of the pod whose member is leaving.
-    pub leaver: Option<&'a str>,
-    /// Whether a Deployment has pods of an older template.
-    pub has_old_replica_set: bool,
-    /// Whether the user has asked for a pause whose end is not a time.
-    pub has_invalid_pause: bool,
-}
-
-/// Runs the steps of a decision.
-pub(crate) fn run_steps(
-    policy: &Policy,
-    observation: &Observation,
-    details: &Details,
-    transitions: Transitions<'_>,
-    history: &History,
-    now: Timestamp,
-) -> Decision {
-    let mut pipeline = Pipeline::new(policy, observation, details, transitions, history, now);
+    let queue = read_queue(policy, observation);
+    let mut pipeline = Pipeline::new(policy, observation, queue.as_ref(), history, now);
     // A target at zero replicas, or one that a schedule switches off, skips the steps.
     if observation.replicas == Replicas::ZERO {
         return if pipeline.is_scaled_to_zero() {
@@ -96,7 +66,7 @@ pub(crate) fn run_steps(
     }
     pipeline.history.sleep.since = None;
     pipeline.detect_changes();
-    if details.scheduled.is_off() {
+    if observation.scheduled.is_off() {
         pipeline.forget_metrics();
         return pipeline.scale_down_to_schedule(Replicas::ZERO, None);
     }
@@ -131,12 +101,33 @@ pub(crate) fn run_steps(
     pipeline.finish(desired, Some(checked))
 }
 
+/// Returns the result of the queue's metric, and its load (R39).
+fn read_queue(policy: &Policy, observation: &Observation) -> Option<(Measured, QueueLoad)> {
+    let (metric, results) = (policy.metrics.last()?, &observation.metrics);
+    let (mut combined, load) = policy.queue?.combine(metric, results, observation.replicas)?;
+    let slots = slots_of(metric, policy.bounds.max().max(observation.replicas));
+    let running = results.iter().find(|it| it.part == Some(QueuePart::Running));
+    // The surge pods of a rollout run jobs too.
+    if observation.rollout.is_none() && running.and_then(|it| it.reading.value_for_scale_up()) > Some(slots) {
+        combined.causes.push(Cause::TooManyRunning { slots });
+    }
+    Some((combined, load))
+}
+
+/// The settings and the result of one metric.
+#[derive(Clone, Copy)]
+struct Metric<'a> {
+    policy: &'a MetricPolicy,
+    measured: &'a Measured,
+    /// The load of `spec.queue`, if this is its metric.
+    queue: Option<&'a QueueLoad>,
+}
+
 /// The state of one decision in progress. Each step is a method in its own file.
 struct Pipeline<'a> {
     policy: &'a Policy,
     observation: &'a Observation,
-    details: &'a Details,
-    transitions: Transitions<'a>,
+    queue: Option<&'a (Measured, QueueLoad)>,
     now: Timestamp,
     /// The target's `spec.replicas`, from which ratios are computed.
     current: Replicas,
@@ -144,11 +135,7 @@ struct Pipeline<'a> {
     /// target at this count.
     base: Replicas,
     history: History,
-    /// The reasons so far, without the findings.
     trail: Trail,
-    /// The findings about the schedules that have changed the count.
-    schedules: Vec<Finding>,
-    ignores_metrics: bool,
     needs_probe: bool,
     /// The per-pod metrics whose samples predate the last scale-down, each with the time at which newer samples are
     /// expected (R10).
@@ -159,24 +146,20 @@ impl<'a> Pipeline<'a> {
     fn new(
         policy: &'a Policy,
         observation: &'a Observation,
-        details: &'a Details,
-        transitions: Transitions<'a>,
+        queue: Option<&'a (Measured, QueueLoad)>,
         history: &History,
         now: Timestamp,
     ) -> Self {
-        let (min, _) = details.scheduled.effective_bounds(policy.bounds);
+        let (min, _) = observation.scheduled.effective_bounds(policy.bounds);
         Self {
             policy,
             observation,
-            details,
-            transitions,
+            queue,
             now,
             current: observation.replicas,
             base: observation.replicas.clamp(min, policy.bounds.max()),
             history: history.clone(),
             trail: Trail::default(),
-            schedules: Vec::new(),
-            ignores_metrics: false,
             needs_probe: false,
             lagging: BTreeMap::new(),
         }
@@ -191,7 +174,7 @@ impl<'a> Pipeline<'a> {
     }
 
     fn spare_busy_pods(&mut self, wanted: Replicas) -> Replicas {
-        let Some(pods) = &self.details.busy_pods else {
+        let Some(pods) = &self.observation.busy_pods else {
             return wanted;
         };
         if wanted >= self.base {
@@ -201,10 +184,24 @@ impl<'a> Pipeline<'a> {
         self.trail.removal.insert(removal).allowed
     }
 
-    /// Returns the causes that the caller has found for a metric, each with the index of its finding.
-    fn causes_of(&self, metric: &str) -> impl Iterator<Item = (usize, &Cause)> {
-        let findings = self.details.findings.iter().enumerate();
-        findings.filter_map(move |(index, it)| it.is_about(metric).then_some((index, &it.cause)))
+    /// Returns the metrics. If the caller has supplied no result for one, that is an internal failure, not missing data.
+    fn metrics(&self) -> impl Iterator<Item = Metric<'a>> + use<'a> {
+        static UNREAD: Measured = Measured::new(Reading::Failed(Failure::of(FailureClass::Internal)));
+        let (queue, mut results) = (self.queue, self.observation.metrics.iter());
+        self.policy.metrics.iter().map(move |policy| {
+            let own = results.next().unwrap_or(&UNREAD);
+            let queue = queue.filter(|_| own.part.is_some());
+            Metric {
+                policy,
+                measured: queue.map_or(own, |(combined, _)| combined),
+                queue: queue.map(|(_, load)| load),
+            }
+        })
+    }
+
+    /// Returns the causes that the data checks have found, of all metrics.
+    fn causes(&self) -> impl Iterator<Item = &'a Cause> + use<'a> {
+        self.observation.metrics.iter().flat_map(|it| &it.causes)
     }
 
     fn direction_to(&self, wanted: Replicas) -> Option<Direction> {

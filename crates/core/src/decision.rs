@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 
 use crate::cap::CapStep;
-use crate::finding::{queue_load, wake_time};
-use crate::forecast::ForecastStep;
+use crate::forecast::Forecast;
+use crate::history::Contention;
 pub use crate::limit::{Limit, LimitCause};
 use crate::policy::Target;
-use crate::queue::{NAME as QUEUE, QueueLoad};
+use crate::queue::QueueLoad;
 use crate::ratio::Ratio;
 use crate::removal::Removal;
 pub use crate::replicas::{Direction, Rescale};
@@ -47,14 +47,25 @@ pub struct Trail {
     pub corrected: Option<Rescale>,
     /// The limits that changed the recommendation, in pipeline order.
     pub limits: Vec<Limit>,
-    /// Further limits and causes, for which [`Trail::limits`] and the readings have no variant.
-    pub findings: Vec<Finding>,
-    /// The forecasts of the metrics that made a proposal. [`Trail::asked`] includes their recommendations.
-    pub forecasts: Vec<ForecastStep>,
+    /// A limit that still holds the replica count when those in [`Trail::limits`] have ended (R24).
+    pub later_limit: Option<Limit>,
+    /// The scheduled minimum or maximum that was applied last (R32).
+    pub schedule: Option<ScheduledBound>,
     /// The effect of `maxReplicasFrom`, if it lowered the recommendation. [`Trail::asked`] has the capped count.
     pub cap: Option<CapStep>,
     /// The effect of `spec.busyPods` on a scale-down that all other limits allow.
     pub removal: Option<Removal>,
+    /// The fight with another writer that reverts the operator's changes (R22).
+    pub fight: Option<Fight>,
+}
+
+/// A conflict with a writer that quickly reverts the operator's changes, and its effect on one decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fight {
+    /// The number of reverted changes, and the time at which the conflict ends unless there is another.
+    pub contention: Contention,
+    /// The direction of the change that has to wait, if any.
+    pub delays: Option<Direction>,
 }
 
 /// The number of pods in each category of a per-pod metric.
@@ -125,6 +136,14 @@ pub struct MetricStep {
     pub pods: Option<PodCounts>,
     /// The reading's role in the decision.
     pub part: Part,
+    /// The causes that explain this decision, with their effects.
+    pub findings: Vec<Finding>,
+    /// The metric's forecast, if it has one (R33).
+    pub forecast: Option<Forecast>,
+    /// The forecast's recommendation, if the decision used it. [`Trail::asked`] includes it.
+    pub forecast_replicas: Option<Replicas>,
+    /// The jobs and the slots of `spec.queue`, if this is its metric (R39).
+    pub queue: Option<Box<QueueLoad>>,
 }
 
 /// The role of a reading in a decision.
@@ -185,18 +204,9 @@ impl Decision {
         self.trail.limits.iter()
     }
 
-    /// Returns the findings about one metric, without advice that does not affect the decision.
-    pub fn findings<'a>(&'a self, metric: &'a str) -> impl Iterator<Item = &'a Finding> {
-        let findings = self.trail.findings.iter();
-        findings.filter(|finding| finding.is_about(metric) && !matches!(finding.cause, Cause::LongRange(_)))
-    }
-
-    /// Returns the jobs and the slots of `spec.queue`, if `step` is its metric.
-    pub fn queue_of(&self, step: &MetricStep) -> Option<&QueueLoad> {
-        if step.metric != QUEUE {
-            return None;
-        }
-        queue_load(&self.trail.findings)
+    /// Returns the causes that explain the decision, of all metrics.
+    pub fn causes(&self) -> impl Iterator<Item = &Cause> {
+        self.metrics().flat_map(|step| &step.findings).map(|it| &it.cause)
     }
 
     /// Returns whether the target scales up, or only waits for a limit on scaling up to end.
@@ -208,41 +218,18 @@ impl Decision {
     /// Returns a latency that is above its target value, but causes no further scale-up for now (R40).
     pub fn limited_latency(&self) -> Option<&MetricStep> {
         let is_held = |step: &MetricStep| step.proposal.is_some_and(|proposal| proposal.replicas == self.current);
-        self.metrics()
-            .find(|step| is_held(step) && self.is_outdated_latency(step))
-    }
-
-    pub(crate) fn is_outdated_latency(&self, step: &MetricStep) -> bool {
-        let mut findings = self.findings(&step.metric);
-        findings.any(|finding| matches!(finding.cause, Cause::OutdatedLatency { .. }))
+        self.metrics().find(|step| is_held(step) && step.is_outdated_latency())
     }
 
     /// Returns whether the `arrivals` of `spec.queue` are known. They wake the target even if no metric is usable.
     pub fn has_arrivals(&self) -> bool {
-        let mut loads = self.metrics().filter_map(|step| self.queue_of(step));
+        let mut loads = self.metrics().filter_map(|step| step.queue.as_ref());
         loads.any(|load| load.arrivals.is_some())
     }
 
     /// Returns whether a sleeping target gets one replica, now or soon, because its metrics have no series (R25).
     pub fn wakes_without_series(&self) -> bool {
-        wake_time(&self.trail.findings).is_some()
-    }
-
-    /// Returns the scheduled bound that was applied last, if any.
-    pub fn schedule(&self) -> Option<&ScheduledBound> {
-        self.trail
-            .findings
-            .iter()
-            .rev()
-            .find_map(|finding| match &finding.cause {
-                Cause::Schedule(bound) => Some(bound),
-                _ => None,
-            })
-    }
-
-    /// Returns the forecast of one metric and its recommendation, if the decision used one.
-    pub fn forecast(&self, metric: &str) -> Option<&ForecastStep> {
-        self.trail.forecasts.iter().find(|step| step.metric == metric)
+        self.causes().any(|cause| cause.wake_time().is_some())
     }
 
     /// Returns each metric's contribution, in the order of the spec.
@@ -277,8 +264,8 @@ impl Decision {
     /// Returns whether another limit delays a scale-down, or missing data could hide that one is wanted.
     pub fn may_want_fewer(&self) -> bool {
         let delays = |limit: &Limit| limit.wanted < self.current && !limit.cause.is_bound();
-        let mut causes = self.trail.findings.iter().map(|it| &it.cause);
-        let may_lack_load = !self.history.estimated_since.is_empty() || causes.any(Cause::is_about_unready_or_new_pods);
+        let may_lack_load =
+            !self.history.estimated_since.is_empty() || self.causes().any(Cause::is_about_unready_or_new_pods);
         self.limits().any(delays) || may_lack_load || matches!(self.trail.asked, Asked::Unread { .. })
     }
 
@@ -290,14 +277,13 @@ impl Decision {
         // A metric only waits if a finding explains the wait, and nothing else is wrong with it.
         let blocks = |step: &MetricStep| {
             let Some(since) = step.blocks_since() else { return false };
-            let findings = || self.findings(&step.metric);
             step.reading.is_warned()
-                || findings().any(|it| is_fault(it, since))
-                || !findings().any(|it| is_normal(it, since))
+                || step.findings().any(|it| is_fault(it, since))
+                || !step.findings().any(|it| is_normal(it, since))
         };
         let limits = |it: &Finding| it.limits_scaling() && is_fault(it, it.since.unwrap_or(self.at));
-        let findings = &self.trail.findings;
-        self.metrics().any(blocks) || findings.iter().any(|it| limits(it) || it.cause.is_readiness_fault())
+        let mut findings = self.metrics().flat_map(MetricStep::findings);
+        self.metrics().any(blocks) || findings.any(|it| limits(it) || it.cause.is_readiness_fault())
     }
 
     /// Returns whether the target is scaled to zero, even if this decision wakes it (R25).
@@ -317,6 +303,34 @@ impl Decision {
 }
 
 impl MetricStep {
+    /// Creates the step of a metric that makes no recommendation, and has no findings.
+    pub fn new(metric: String, reading: Reading, target: Option<Target>, part: Part) -> Self {
+        Self {
+            metric,
+            reading,
+            target,
+            proposal: None,
+            pods: None,
+            part,
+            findings: Vec::new(),
+            forecast: None,
+            forecast_replicas: None,
+            queue: None,
+        }
+    }
+
+    /// Returns the findings, without advice that does not affect the decision.
+    pub fn findings(&self) -> impl Iterator<Item = &Finding> {
+        let findings = self.findings.iter();
+        findings.filter(|finding| !matches!(finding.cause, Cause::LongRange(_)))
+    }
+
+    /// Returns whether the metric is a latency whose range still has requests from before the last scale-up (R40).
+    pub(crate) fn is_outdated_latency(&self) -> bool {
+        let mut findings = self.findings();
+        findings.any(|finding| matches!(finding.cause, Cause::OutdatedLatency { .. }))
+    }
+
     /// Returns since when this metric has blocked scaling down, if it does.
     pub const fn blocks_since(&self) -> Option<Timestamp> {
         match self.part {
@@ -340,17 +354,13 @@ mod tests {
     fn step(part: Part, basis: Option<Basis>) -> MetricStep {
         let one = Quantity::from_units(1);
         MetricStep {
-            metric: "load".to_owned(),
-            reading: Reading::Missing { source_proven: false },
-            target: None,
             proposal: basis.map(|basis| Proposal {
                 replicas: Replicas::new(1),
                 ratio: Ratio::new(one, one),
                 compared: one,
                 basis,
             }),
-            pods: None,
-            part,
+            ..MetricStep::new("load".to_owned(), Reading::Missing { source_proven: false }, None, part)
         }
     }
 

@@ -16,8 +16,7 @@ use std::fmt::Write as _;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::decision::{Asked, Basis, LimitCause, Rescale};
-use crate::fight::Fight;
+use crate::decision::{Asked, Basis, Fight, LimitCause, MetricStep, Rescale};
 use crate::history::Contention;
 use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
@@ -28,7 +27,7 @@ pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading_in, reading_of, target, targets, unusable_metrics,
 };
 pub use planned::{forecast, next_schedule, schedule, scheduled};
-pub use readings::{reading, why_failed};
+pub use readings::{reading, why_failed, why_unusable};
 pub use sleep::last_replica;
 
 /// Explains a decision in one sentence: the action, the limit that decides it, and the metric that drives it.
@@ -42,9 +41,10 @@ pub fn summary(decision: &Decision) -> String {
         return asleep;
     }
     let limit = main_limit(decision);
-    let estimates = || decision.trail.findings.iter().filter(|finding| finding.limit.is_some());
+    let is_estimated = |step: &MetricStep| step.findings().any(|finding| finding.limit.is_some());
+    let is_limited = limit.is_some() || decision.trail.schedule.is_some() || decision.metrics().any(is_estimated);
     if let Some((_, wanted)) = decision.merged().filter(|(_, wanted)| *wanted != decision.desired)
-        && (limit.is_some() || estimates().next().is_some() || pod_delay(decision).is_some())
+        && (is_limited || pod_delay(decision).is_some())
         && sleep::idle(decision).is_none()
     {
         put(&mut text, format_args!(" instead of {wanted}"));
@@ -55,9 +55,9 @@ pub fn summary(decision: &Decision) -> String {
     for step in decision.metrics().filter(|step| decision.winner() != Some(step)) {
         let blocks = |limit: &mut &Limit| matches!(&limit.cause, LimitCause::MetricNotFresh { metric, .. } if *metric == step.metric);
         // The findings or the remedy of a blocking metric are more specific than its limit.
-        let has_details = decision.findings(&step.metric).next().is_some() || metrics::remedy(decision, step).is_some();
+        let has_details = step.findings().next().is_some() || metrics::remedy(step).is_some();
         let replaces_limit = has_details && limit.take_if(blocks).is_some();
-        if replaces_limit || estimates().any(|it| it.is_about(&step.metric)) {
+        if replaces_limit || is_estimated(step) {
             clauses.push(metric_of(decision, step));
         }
     }
@@ -122,7 +122,7 @@ fn runaway_start(decision: &Decision) -> Option<Replicas> {
     });
     let (count, from) = scale_ups.fold((0, decision.current), |(count, _), change| (count + 1, change.from));
     let is_runaway = count >= threshold && decision.current.get() >= from.get().saturating_mul(threshold);
-    (is_above && is_runaway && !decision.is_outdated_latency(winner)).then_some(from)
+    (is_above && is_runaway && !winner.is_outdated_latency()).then_some(from)
 }
 
 /// Returns the [`summary`] with a prefix that marks it as a dry run.
@@ -142,16 +142,12 @@ fn action(decision: &Decision) -> String {
 /// Returns the limit that the summary names: the one that ends last, or else the last one that applies. `minReplicas`
 /// or `maxReplicas` is named only if no other limit applies.
 fn main_limit(decision: &Decision) -> Option<&Limit> {
-    later_limit(decision)
+    decision
+        .trail
+        .later_limit
+        .as_ref()
         .or_else(|| decision.limits().rfind(|limit| !limit.cause.is_bound()))
         .or_else(|| decision.limit())
-}
-
-fn later_limit(decision: &Decision) -> Option<&Limit> {
-    decision.trail.findings.iter().find_map(|finding| match &finding.cause {
-        Cause::LaterLimit(limit) => Some(&**limit),
-        _ => None,
-    })
 }
 
 /// Returns whether [`reason`] already names this limit, so that the summary need not repeat it. That is the case for a
@@ -223,8 +219,8 @@ fn long_range(decision: &Decision) -> Option<String> {
     if decision.desired <= decision.current || decision.desired > winner.proposal?.replicas {
         return None;
     }
-    let mut findings = decision.trail.findings.iter();
-    let found = findings.find(|it| it.is_about(&winner.metric) && matches!(it.cause, Cause::LongRange(_)))?;
+    let mut findings = winner.findings.iter();
+    let found = findings.find(|it| matches!(it.cause, Cause::LongRange(_)))?;
     Some(cause(&found.cause))
 }
 
@@ -289,7 +285,7 @@ pub fn asked(decision: &Decision) -> String {
     if let Some(idle) = sleep::idle(decision) {
         return idle;
     }
-    if let Some(((_, wanted), later)) = decision.merged().zip(later_limit(decision)) {
+    if let Some(((_, wanted), later)) = decision.merged().zip(decision.trail.later_limit.as_ref()) {
         return format!(
             "the metrics recommend {wanted}; after the stabilization window, {}",
             limit(later)

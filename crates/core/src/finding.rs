@@ -1,23 +1,18 @@
 //! Why a replica count is held, limited or corrected. `Cause::classify` says what each cause does.
 //!
-//! A caller passes findings in [`Details`](crate::Details). The decision applies them, and reports them in its
-//! [`Trail`](crate::Trail).
+//! Each [`Measured`](crate::Measured) has its causes. The decision applies them, and reports them as findings.
 
 use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::limit::Limit;
-use crate::queue::{QueueLoad, QueuePart};
+use crate::queue::QueuePart;
 use crate::replicas::Rescale;
-use crate::schedule::ScheduledBound;
-use crate::{Failure, FailureClass, PartialCause, Quantity, Reading, Replicas};
+use crate::{Failure, Quantity, Reading, Replicas};
 
-/// A problem that a check found, with the metric that it concerns and its effect on the decision.
+/// A problem that a check found in a metric, with its effect on the decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
-    /// The name of the metric, unless the cause concerns the whole autoscaler.
-    pub metric: Option<String>,
     /// The problem that the check found.
     pub cause: Cause,
     /// The time since which the cause has applied, if the history tracks it.
@@ -27,23 +22,12 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// Creates a finding about one metric.
-    pub fn new(metric: impl Into<String>, cause: Cause) -> Self {
+    /// Creates a finding that has no effect yet.
+    pub const fn new(cause: Cause) -> Self {
         Self {
-            metric: Some(metric.into()),
             cause,
             since: None,
             limit: None,
-        }
-    }
-
-    /// Creates a finding about the whole autoscaler.
-    pub(crate) const fn general(cause: Cause, limit: Option<Rescale>) -> Self {
-        Self {
-            metric: None,
-            cause,
-            since: None,
-            limit,
         }
     }
 
@@ -51,27 +35,6 @@ impl Finding {
     pub(crate) const fn limits_scaling(&self) -> bool {
         self.limit.is_some() || matches!(self.cause, Cause::UnsampledPods { .. })
     }
-
-    /// Returns whether the finding concerns the named metric.
-    pub fn is_about(&self, metric: &str) -> bool {
-        self.metric.as_deref() == Some(metric)
-    }
-}
-
-/// Returns the time at which a target wakes because no metric could show its work, if the findings have one.
-pub(crate) fn wake_time(findings: &[Finding]) -> Option<Timestamp> {
-    findings.iter().find_map(|finding| match finding.cause {
-        Cause::NothingShowsWork { wakes_at } => Some(wakes_at),
-        _ => None,
-    })
-}
-
-/// Returns the load of `spec.queue`, if the findings have it.
-pub(crate) fn queue_load(findings: &[Finding]) -> Option<&QueueLoad> {
-    findings.iter().find_map(|finding| match &finding.cause {
-        Cause::Queue(load) => Some(&**load),
-        _ => None,
-    })
 }
 
 /// The reason why a replica count is held, limited or corrected. Each `selector` field holds a PromQL selector
@@ -190,10 +153,6 @@ pub enum Cause {
         /// The reason, as a clause that names the selector.
         reason: String,
     },
-    /// The minimum or the maximum of a schedule applies (R32).
-    Schedule(ScheduledBound),
-    /// The jobs of `spec.queue` need these slots (R39).
-    Queue(Box<QueueLoad>),
     /// A query of `spec.queue` has this unusable reading, so the slots may be too few (R39).
     UnusableQueuePart(QueuePart, Reading),
     /// The query's result is empty, but it has had a value before. So its names and labels are right.
@@ -230,8 +189,6 @@ pub enum Cause {
     LongRange(RangeAdvice),
     /// The result may count some load twice, and the query that corrects it failed (R2a).
     CorrectionFailed(Failure),
-    /// This limit still holds the replica count when those in [`Trail::limits`](crate::Trail::limits) have ended (R24).
-    LaterLimit(Box<Limit>),
     /// Replicas that may supply the query's series turned unready within its lookback, and so got no load (R2).
     UnreadyReplicas {
         /// The current replica count, less the fewest replicas that were Ready.
@@ -343,11 +300,7 @@ pub(crate) enum Effect {
     /// Blocks scaling down. The code that finds the cause applies this, by making the reading Partial or unusable.
     Holds(Lack),
     /// Counts each pod without data as one fully loaded replica (R2).
-    Estimates {
-        pods: Replicas,
-        /// Whether the pods have samples again, though too few.
-        have_resumed: bool,
-    },
+    Estimates(Replicas),
     /// Limits a scale-down, but not a scale to zero (R2, R18). Only the strictest such cause is reported.
     Limits(Unready),
     /// Replaces the query's result (R2, R2a). Without `after`, the reading's value is the corrected result.
@@ -361,14 +314,8 @@ pub(crate) enum Effect {
 pub(crate) enum Lack {
     /// Current series behind the result, or behind a part of it.
     Series,
-    /// Enough samples in a range, so that an empty result does not show absent series (R41).
+    /// Enough samples in a range, or a probe that shows them. So an empty result does not show absent series (R41).
     Samples,
-    /// Data for this long a time.
-    Range(SignedDuration),
-    /// The series of this many scrape targets.
-    Targets(usize),
-    /// The result of a probe, which failed.
-    Probe(FailureClass),
 }
 
 /// The unready or new pods that limit a scale-down.
@@ -400,40 +347,36 @@ enum Severity {
 impl Cause {
     /// Returns what the cause does, and when it is a fault. Every other classification derives from this one.
     const fn classify(&self) -> (Effect, Severity) {
-        use Effect::{Corrects, Holds, Informs, Limits};
+        use Effect::{Corrects, Estimates, Holds, Informs, Limits};
         use Severity::{Fault, FaultAfter, Note, Wait};
 
-        const fn estimates(pods: Replicas, have_resumed: bool) -> Effect {
-            Effect::Estimates { pods, have_resumed }
-        }
-
         match *self {
-            Self::ProbeFailed(Failure { class, .. }) => (Holds(Lack::Probe(class)), Fault),
             Self::StaleSamples { .. }
+            | Self::NoScrapeTargets { .. }
             | Self::NotATotal
             | Self::AboveCpuLimit
             | Self::Infinite
             | Self::UnusableQueuePart(_, Reading::Failed(_)) => (Holds(Lack::Series), Fault),
             Self::UnusableQueuePart(..) => (Holds(Lack::Series), Note),
-            Self::SamplesStopped { .. } | Self::OnlyDefault { .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
-            Self::ShortRange { .. } => (Holds(Lack::Samples), Fault),
+            Self::SamplesStopped { .. }
+            | Self::OnlyDefault { .. }
+            | Self::TargetDown { .. }
+            | Self::BackendDown { pods: None, .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
+            Self::ProbeFailed(_) | Self::ShortRange { .. } => (Holds(Lack::Samples), Fault),
             Self::TooFewSamples { .. } => (Holds(Lack::Samples), FaultAfter(LONGEST_WAIT)),
             Self::LateSamples { result: None, .. } => (Holds(Lack::Samples), Note),
-            Self::NoScrapeTargets { look_back } => (Holds(Lack::Range(look_back)), Fault),
             Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
                 let longest = range.saturating_add(LONGEST_WAIT);
-                (Holds(Lack::Range(range)), FaultAfter(longest))
+                (Holds(Lack::Series), FaultAfter(longest))
             }
-            Self::TargetDown { count, .. } => (Holds(Lack::Targets(count)), FaultAfter(FAULT_DELAY)),
-            Self::BackendDown { pods: None, .. } => (Holds(Lack::Targets(1)), FaultAfter(FAULT_DELAY)),
 
             Self::UnscrapedPods { count, .. }
             | Self::SilentPods { count, .. }
             | Self::RelayDown { count, .. }
             | Self::UnsampledPods { count }
-            | Self::BackendDown { pods: Some(count), .. } => (estimates(count, false), FaultAfter(FAULT_DELAY)),
-            Self::ChangingPods { count } => (estimates(count, false), Wait),
-            Self::ResumedPods { count } => (estimates(count, true), FaultAfter(LONGEST_WAIT)),
+            | Self::BackendDown { pods: Some(count), .. } => (Estimates(count), FaultAfter(FAULT_DELAY)),
+            Self::ChangingPods { count } => (Estimates(count), Wait),
+            Self::ResumedPods { count } => (Estimates(count), FaultAfter(LONGEST_WAIT)),
 
             Self::MostlyUnready { is_outage: false } => (Limits(Unready::Most), Wait),
             Self::MostlyUnready { is_outage: true } => (Limits(Unready::Most), Fault),
@@ -461,14 +404,11 @@ impl Cause {
             | Self::NeverSeen { .. }
             | Self::CannotWake { .. }
             | Self::NothingShowsWork { .. }
-            | Self::Schedule(_)
-            | Self::Queue(_)
             | Self::SeriesEnded
             | Self::NoReadyPod
             | Self::OutdatedLatency { .. }
             | Self::TooManyRunning { .. }
             | Self::LongRange(_)
-            | Self::LaterLimit(_)
             | Self::FadingRates { .. } => (Informs, Note),
         }
     }
@@ -479,13 +419,13 @@ impl Cause {
 
     /// Returns whether a range may have too few samples, so that an empty result does not show absent series (R41).
     pub(crate) const fn may_lack_samples(&self) -> bool {
-        matches!(self.effect(), Effect::Holds(Lack::Samples | Lack::Probe(_)))
+        matches!(self.effect(), Effect::Holds(Lack::Samples))
     }
 
     /// Returns the number of pods whose load is missing from the query's result, if that is the cause.
     pub const fn missing_pods(&self) -> Option<Replicas> {
         match self.effect() {
-            Effect::Estimates { pods, .. } => Some(pods),
+            Effect::Estimates(pods) => Some(pods),
             Effect::Holds(_) | Effect::Limits(_) | Effect::Corrects { .. } | Effect::Informs => None,
         }
     }
@@ -510,34 +450,20 @@ impl Cause {
         }
     }
 
-    /// Turns a Fresh reading into a Partial one, which can only scale up. `replicas` is the target's replica count.
-    pub fn hold(&self, reading: &mut Reading, replicas: Replicas) {
-        if let Reading::Fresh { value, .. } = *reading {
-            let value = reading.value_for_scale_up().unwrap_or(value);
-            let cause = self.to_partial(replicas);
-            *reading = Reading::Partial { value, cause };
-        }
+    /// Returns whether the cause is usual after a scale-up, while new pods await their first scrapes.
+    pub const fn is_usual_for_new_pods(&self) -> bool {
+        let lacks_samples = matches!(
+            self,
+            Self::RangeNotFull { .. } | Self::TooFewSamples { .. } | Self::SourceUnproven { .. }
+        );
+        lacks_samples || self.missing_pods().is_some()
     }
 
-    /// Returns the closest [`PartialCause`], for a reading that this cause makes Partial. That released enum cannot
-    /// express every cause, so messages use the finding instead. `replicas` is the target's replica count.
-    pub fn to_partial(&self, replicas: Replicas) -> PartialCause {
-        match self.effect() {
-            Effect::Holds(Lack::Targets(count)) => PartialCause::TargetsDown { down: count as u64 },
-            Effect::Holds(Lack::Range(look_back)) => PartialCause::YoungSeries { look_back },
-            Effect::Holds(Lack::Probe(class)) => PartialCause::UnknownFill { class },
-            Effect::Estimates {
-                pods,
-                have_resumed: false,
-            } => PartialCause::FewerPods {
-                covered: replicas.saturating_sub(pods).get().into(),
-                ready: replicas,
-            },
-            Effect::Holds(Lack::Series | Lack::Samples)
-            | Effect::Estimates { have_resumed: true, .. }
-            | Effect::Limits(_)
-            | Effect::Corrects { .. }
-            | Effect::Informs => PartialCause::FewerSeries { now: 0, before: 0 },
+    /// Returns when the target wakes, if the cause is that no metric could show its work (R25).
+    pub(crate) const fn wake_time(&self) -> Option<Timestamp> {
+        match self {
+            Self::NothingShowsWork { wakes_at } => Some(*wakes_at),
+            _ => None,
         }
     }
 }

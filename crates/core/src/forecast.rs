@@ -22,7 +22,7 @@ use jiff::{SignedDuration, Span, Timestamp};
 pub use self::minutes::Minutes;
 use self::minutes::{minute_of, start_of};
 use crate::probe::LINGERS;
-use crate::{MetricPolicy, Quantity, Reading, Replicas, Target};
+use crate::{MetricPolicy, Quantity, Reading, Target};
 
 /// The number of earlier days that a forecast uses.
 pub const DAYS: u8 = 7;
@@ -52,17 +52,6 @@ pub struct Forecast {
     pub margin: Quantity,
     /// The number of earlier days that have data for this time.
     pub days: u8,
-}
-
-/// The forecast that a decision used for one metric.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ForecastStep {
-    /// The metric's name.
-    pub metric: String,
-    /// The forecast.
-    pub forecast: Forecast,
-    /// The replica count that the forecast recommends.
-    pub replicas: Replicas,
 }
 
 /// The reason why a [`Forecaster`] has no forecast.

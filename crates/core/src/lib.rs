@@ -20,6 +20,7 @@
 //!     scale_down: ScalingRules::default_scale_down(),
 //!     cooldown: Cooldown { up: Seconds::ZERO, down: Seconds::new(600) },
 //!     fallback: None,
+//!     queue: None,
 //!     interval: Seconds::new(15),
 //!     growth_settle: GROWTH_SETTLE,
 //! };
@@ -27,11 +28,8 @@
 //! let observation = Observation {
 //!     replicas: Replicas::new(1),
 //!     ready: Some(Replicas::new(1)),
-//!     readings: vec![MetricReading::one("requests", requests)],
-//!     pods: None,
-//!     rollout: None,
-//!     clock_skew: None,
-//!     standing: Standing::Acts,
+//!     metrics: vec![requests.into()],
+//!     ..Observation::default()
 //! };
 //!
 //! let decision = decide(&policy, &observation, &History::default(), "2027-01-04T09:00:00Z".parse()?);
@@ -42,11 +40,11 @@
 //! ```
 //!
 //! The formula is [`ratio::desired_replicas`].
-//! The operator calls [`Inputs::decide`], which calls [`decide_with`]. This crate reads no clock, does no I/O and uses
+//! This crate reads no clock, does no I/O and uses
 //! no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
-//! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`], [`cap`] and [`queue`]
-//! compute further inputs of a decision, which [`Inputs`] combines. [`removal`] chooses the pods that a scale-down
-//! removes.
+//! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`] and [`cap`] compute
+//! parts of the [`Observation`]. [`queue`] turns a queue's queries into one metric. [`removal`] chooses the pods that a
+//! scale-down removes.
 //!
 //! [`mod@decide`] lists the steps of a decision. Each step records its reasons in the decision's [`Trail`], and only
 //! [`explain`] turns a trail into text.
@@ -58,12 +56,11 @@ pub mod cap;
 pub mod decide;
 pub mod decision;
 pub mod explain;
-mod fight;
 mod finding;
 pub mod forecast;
 pub mod history;
-mod inputs;
 mod limit;
+mod measured;
 pub mod membership;
 pub mod observation;
 pub mod per_pod;
@@ -81,20 +78,19 @@ mod standing;
 mod startup;
 
 pub use backoff::Backoff;
-pub use decide::{decide, decide_with};
-pub use decision::{Decision, Limit, LimitCause, MetricStep, Trail};
-pub use fight::Fight;
+pub use decide::decide;
+pub use decision::{Decision, Fight, Limit, LimitCause, MetricStep, Trail};
 pub use finding::{Cause, FAULT_DELAY, Finding, RangeAdvice};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
-pub use inputs::Inputs;
-pub use observation::{Details, MetricReading, Observation, Standing};
+pub use measured::Measured;
+pub use observation::{Observation, Standing};
 pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
 pub use probe::ReplicasBefore;
 pub use quantity::Quantity;
-pub use reading::{Evidence, Failure, FailureClass, PartialCause, Reading};
+pub use reading::{Evidence, Failure, FailureClass, Reading};
 pub use replicas::{Direction, Replicas, Seconds};
 pub use rollout::Rollout;
 pub use startup::Startup;

@@ -1,83 +1,61 @@
 //! The observed state of a target and its metrics at one instant.
 
-use std::collections::BTreeMap;
-
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::cap::Cap;
-use crate::forecast::Forecast;
-use crate::per_pod::{Pod, PodSamples};
+use crate::per_pod::Pod;
 use crate::removal::RemovalInput;
 pub use crate::rollout::Rollout;
-use crate::schedule::Scheduled;
+use crate::schedule::{Scheduled, Schedules};
 pub use crate::standing::Standing;
-use crate::{Finding, Reading, Replicas, Seconds};
+use crate::{History, Measured, Replicas, Seconds, Startup};
 
-/// The inputs of one decision, apart from the policy and the history.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Everything that a decision reads, apart from the policy and the history.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Observation {
     /// The value of `spec.replicas` in the target's scale subresource. All ratios are based on it.
     pub replicas: Replicas,
     /// The number of Ready replicas, if the target's kind reports it.
     pub ready: Option<Replicas>,
+    /// How far the replicas have started. Without it, all are assumed to have.
+    pub startup: Option<Startup>,
     /// The target's pods, if any metric is evaluated per pod.
     pub pods: Option<Vec<Pod>>,
+    /// The state of the pods, with `spec.busyPods`. Only a decision to scale down needs it (R34).
+    pub busy_pods: Option<RemovalInput>,
+    /// The name of the pod whose member is leaving its cluster, if there is one (M5).
+    pub leaver: Option<String>,
     /// The rollout in progress, if any. It blocks scaling down (R18).
     pub rollout: Option<Rollout>,
-    /// One reading per metric of the policy, in its order.
-    pub readings: Vec<MetricReading>,
-    /// The difference between the operator's and the API server's clocks, if it exceeds the limit (R17).
-    pub clock_skew: Option<SignedDuration>,
-    /// Whether the decision will be applied or only reported.
-    pub standing: Standing,
-}
-
-/// Additional inputs of a decision that only some policies need.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Details {
-    /// The target's pods for each metric that needs other facts than [`Observation::pods`] has, by name. A target value
-    /// of type `Utilization` needs their resource requests.
-    pub pods: BTreeMap<String, Vec<Pod>>,
+    /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
+    pub has_old_replica_set: bool,
+    /// The result of each metric of the policy, in its order. The results of a queue's queries stand for its metric.
+    pub metrics: Vec<Measured>,
     /// Whether a query could detect work while the target has no pods (R25), or `None` before the probe.
     pub would_wake: Option<bool>,
-    /// The metrics whose result is +Inf. That result counts as pending work, and never as 0 (R4, R25).
-    pub infinite: Vec<String>,
-    /// The metrics whose query can return a constant without any series, as `... or vector(0)` does (R4).
-    pub with_constant: Vec<String>,
-    /// The findings of the data checks.
-    pub findings: Vec<Finding>,
+    /// The cap that `maxReplicasFrom` sets, if any (R35).
+    pub cap: Option<Cap>,
     /// The state of the autoscaler's schedules (R32).
     pub scheduled: Scheduled,
     /// Whether it was a schedule that scaled the target to zero, if the target is asleep (R32).
     pub was_switched_off: bool,
-    /// The forecast of each metric that has one, by name (R33).
-    pub forecasts: BTreeMap<String, Forecast>,
-    /// The cap that `maxReplicasFrom` sets, if any (R35).
-    pub cap: Option<Cap>,
-    /// The state of the pods, with `spec.busyPods`. Only a decision to scale down needs it (R34).
-    pub busy_pods: Option<RemovalInput>,
+    /// The difference between the operator's and the API server's clocks, if it exceeds the limit (R17).
+    pub clock_skew: Option<SignedDuration>,
+    /// Whether the user has asked for a pause whose end is not a time (R38).
+    pub has_invalid_pause: bool,
+    /// Whether the decision will be applied or only reported.
+    pub standing: Standing,
 }
 
-/// The reading of one metric, by name.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MetricReading {
-    /// Name of the metric in the policy.
-    pub name: String,
-    /// The reading. For a per-pod metric, its value is the sum over the pods, but the decision uses only its quality,
-    /// such as Fresh.
-    pub reading: Reading,
-    /// The sample of each pod, for a per-pod metric (R10).
-    pub pods: Option<PodSamples>,
-}
-
-impl MetricReading {
-    /// Creates the reading of a metric with a single value.
-    pub fn one(name: impl Into<String>, reading: Reading) -> Self {
-        Self {
-            name: name.into(),
-            reading,
-            pods: None,
+impl Observation {
+    /// Updates the state of the schedules for a decision at `now`.
+    pub fn follow_schedules(&mut self, schedules: &Schedules, history: &History, now: Timestamp) {
+        // A replay keeps its observation between decisions, and the lookup takes longer than a decision.
+        if self.scheduled.changes_at().is_none_or(|at| at <= now) {
+            self.scheduled = schedules.at(now);
         }
+        let was_off = |since| schedules.at(since).is_off();
+        self.was_switched_off = self.scheduled.may_be_restored(history) || history.sleep.since.is_some_and(was_off);
     }
 }
 

@@ -5,6 +5,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use crate::queue::QueuePolicy;
 use crate::replicas::Rescale;
 use crate::{Direction, Quantity, Reading, Replicas, Seconds};
 
@@ -15,6 +16,8 @@ pub struct Policy {
     pub bounds: Bounds,
     /// The metrics, in the order of the spec.
     pub metrics: Vec<MetricPolicy>,
+    /// The settings of `spec.queue`, whose metric is the last one.
+    pub queue: Option<QueuePolicy>,
     /// The rules of `behavior.scaleUp`.
     pub scale_up: ScalingRules,
     /// The rules of `behavior.scaleDown`.

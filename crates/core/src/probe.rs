@@ -105,9 +105,9 @@ pub fn without_ended(reading: Reading, living: Quantity, earlier: Option<Quantit
             Reading::Fresh { value, evidence }
         }
         // A Partial reading can only cause a scale-up, so the smallest value is the cautious choice.
-        Reading::Partial { value, cause } => {
+        Reading::Partial { value, warning } => {
             let least = earlier.into_iter().fold(value.min(living), Quantity::min);
-            Reading::Partial { value: least, cause }
+            Reading::Partial { value: least, warning }
         }
         other => other,
     }

@@ -6,11 +6,8 @@
 mod load;
 
 pub use self::load::{NAME, QueueLoad, QueuePart, QueuePolicy, may_wake};
-use crate::finding::queue_load;
-use crate::{
-    Cause, Details, Evidence, Finding, MetricPolicy, MetricReading, PartialCause, Quantity, Reading, Replicas, Seconds,
-    Target, WhenMissing,
-};
+use crate::finding::Effect;
+use crate::{Cause, Evidence, Measured, MetricPolicy, Quantity, Reading, Replicas, Seconds, Target, WhenMissing};
 
 const ONE: Quantity = Quantity::from_units(1);
 
@@ -28,62 +25,60 @@ impl QueuePolicy {
         }
     }
 
-    /// Combines the readings that are named after a [`QueuePart`] into the reading of `metric`.
-    ///
-    /// The findings about the parts in `details` become findings about `metric`. Further findings state the load, and
-    /// name each unusable part.
-    pub fn reading<'a>(
+    /// Combines the results of the queue's queries among `results` into that of `metric`, which gets all their causes.
+    /// Returns `None` if there are none.
+    pub fn combine<'a>(
         self,
         metric: &MetricPolicy,
-        readings: &'a [MetricReading],
+        results: &'a [Measured],
         replicas: Replicas,
-        details: &mut Details,
-    ) -> Reading {
-        let part = |read| self.part(read, metric, replicas, details);
-        let parts: Vec<Part<'_>> = readings.iter().filter_map(part).collect();
+    ) -> Option<(Measured, QueueLoad)> {
+        let own = || results.iter().filter(|result| result.part.is_some());
+        let mut causes: Vec<Cause> = own().flat_map(|result| &result.causes).cloned().collect();
+        let part = |result| self.part(result, metric, replicas, &causes);
+        let parts: Vec<Part<'_>> = own().filter_map(part).collect();
         let find = |name| parts.iter().find(|part| part.name == name);
+        let waiting = find(QueuePart::Waiting)?;
         let load_of = |value: fn(&Part<'a>) -> Option<Quantity>| QueueLoad {
             present_slots: slots_of(metric, replicas),
             ..self.load(|name| value(find(name)?), replicas)
         };
         let mut load = load_of(|part| part.value);
-        let corrected = load_of(Part::corrected).value();
-        // The first decision of an evaluation precedes the probes.
-        load.uncorrected_slots = queue_load(&details.findings).map_or(load.value(), |first| first.uncorrected_slots);
-        adopt_findings(details, &load);
+        load.uncorrected_slots = load_of(Part::uncorrected).value();
 
         // Without the backlog, other queries that show no work do not prove that there is none.
-        let mut least = Quantity::ZERO;
-        if load.slots == Quantity::ZERO
-            && let Some(waiting) = find(QueuePart::Waiting).filter(|waiting| waiting.value.is_none())
-        {
+        let may_hide_work = load.slots == Quantity::ZERO && waiting.value.is_none();
+        let reading = if may_hide_work && (waiting.is_unusable || replicas == Replicas::ZERO) {
             // The metric is as unusable as `waiting`, so that the fallback applies.
-            if waiting.is_unusable || replicas == Replicas::ZERO {
-                return waiting.reading.clone();
-            }
+            waiting.result.reading.clone()
+        } else {
+            let unusable = parts.iter().filter(|part| part.is_unusable);
+            causes.extend(unusable.map(|part| Cause::UnusableQueuePart(part.name, part.result.reading.clone())));
             // With `whenMissing: Ignore`, the last replica stays.
-            least = LEAST_SLOTS;
-        }
-        for part in parts.iter().filter(|part| part.is_unusable) {
-            let cause = Cause::UnusableQueuePart(part.name, part.reading.clone());
-            details.findings.push(Finding::new(NAME, cause));
-        }
-        combine(&parts, load.value().max(least), corrected.max(least))
+            let least = if may_hide_work { LEAST_SLOTS } else { Quantity::ZERO };
+            let corrected = load_of(Part::corrected).value();
+            worst_of(&parts, load.value().max(least), corrected.max(least))
+        };
+        let is_work = |part: &Part<'_>| part.result.is_infinite && part.name != QueuePart::JobSecondsFrom;
+        let combined = Measured {
+            causes,
+            is_infinite: parts.iter().any(is_work),
+            ..reading.into()
+        };
+        Some((combined, load))
     }
 
-    /// Interprets a reading, if it is that of a part.
+    /// Interprets the result of one query. `causes` are those of all the queue's queries.
     fn part<'a>(
         self,
-        read: &'a MetricReading,
+        result: &'a Measured,
         metric: &MetricPolicy,
         replicas: Replicas,
-        details: &Details,
+        causes: &[Cause],
     ) -> Option<Part<'a>> {
-        let (name, reading) = (QueuePart::from_name(&read.name)?, &read.reading);
-        let is_own = |it: &&Finding| it.is_about(NAME) || QueuePart::ALL.iter().any(|part| it.is_about(part.name()));
-        let causes = || details.findings.iter().filter(is_own).map(|finding| &finding.cause);
+        let (name, reading) = (result.part?, &result.reading);
         // A range with too few samples gives no result however many jobs there are (R41).
-        let has_samples = !causes().any(Cause::may_lack_samples);
+        let has_samples = !causes.iter().any(Cause::may_lack_samples);
         let is_missing = has_samples && matches!(reading, Reading::Missing { .. });
         let is_nan = has_samples && matches!(reading, Reading::NotANumber { .. });
         let mut value = match name {
@@ -103,13 +98,13 @@ impl QueuePolicy {
 
         // `completed` is a divisor, so the loss of its data would make the jobs look longer, and add replicas.
         let is_incomplete =
-            matches!(reading, Reading::Partial { .. }) || causes().any(|it| it.missing_pods().is_some());
+            matches!(reading, Reading::Partial { .. }) || causes.iter().any(|it| it.missing_pods().is_some());
         if name == QueuePart::Completed && is_incomplete && self.job_seconds.is_some() {
             value = None;
         }
         Some(Part {
             name,
-            reading,
+            result,
             value: value.map(Quantity::or_zero_if_negative),
             is_unusable,
         })
@@ -176,10 +171,10 @@ pub(crate) fn slots_of(metric: &MetricPolicy, replicas: Replicas) -> Quantity {
     scaled(of_one, Quantity::from_units(replicas.get().into()), ONE)
 }
 
-/// The reading of one query of the queue.
+/// The result of one query of the queue.
 struct Part<'a> {
     name: QueuePart,
-    reading: &'a Reading,
+    result: &'a Measured,
     /// The number that the formula uses.
     value: Option<Quantity>,
     /// Whether the lack of a number blocks a scale-down.
@@ -189,7 +184,7 @@ struct Part<'a> {
 impl Part<'_> {
     /// Returns the value, or the one that a probe has found in its place (R2, R2a).
     fn corrected(&self) -> Option<Quantity> {
-        match self.reading {
+        match self.result.reading {
             Reading::Fresh {
                 evidence: Evidence::Lingering { living },
                 ..
@@ -197,56 +192,40 @@ impl Part<'_> {
             _ => self.value,
         }
     }
+
+    /// Returns the value that the query had before any probe corrected it.
+    fn uncorrected(&self) -> Option<Quantity> {
+        let first = self.result.causes.iter().find_map(|cause| match cause.effect() {
+            Effect::Corrects { before, .. } => Some(before.or_zero_if_negative()),
+            _ => None,
+        });
+        self.value.map(|value| first.unwrap_or(value))
+    }
 }
 
 /// Returns a reading of the slots that is as good as its worst part.
-fn combine(parts: &[Part<'_>], slots: Quantity, corrected: Quantity) -> Reading {
-    let mut cause = None;
+fn worst_of(parts: &[Part<'_>], slots: Quantity, corrected: Quantity) -> Reading {
+    let partial = |warning| Reading::Partial {
+        value: slots.min(corrected),
+        warning,
+    };
+    let mut worst = None;
     let mut evidence = Evidence::Probed;
     for part in parts {
-        match part.reading {
-            Reading::Partial { cause: own, .. } => cause = Some(own.clone()),
-            // Messages use the finding about the part, because the released enum has no variant for this.
-            _ if part.is_unusable && cause.is_none() => cause = Some(PartialCause::FewerSeries { now: 0, before: 0 }),
+        match part.result.reading {
+            Reading::Partial { warning, .. } => worst = Some(partial(warning)),
+            _ if part.is_unusable && worst.is_none() => worst = Some(partial(None)),
             Reading::Fresh {
                 evidence: own @ (Evidence::Unprobed | Evidence::Unprobeable),
                 ..
-            } if evidence != Evidence::Unprobed => evidence = *own,
+            } if evidence != Evidence::Unprobed => evidence = own,
             _ => {}
         }
     }
     if corrected != slots {
         evidence = Evidence::Lingering { living: corrected };
     }
-    match cause {
-        Some(cause) => Reading::Partial {
-            value: slots.min(corrected),
-            cause,
-        },
-        None => Reading::Fresh { value: slots, evidence },
-    }
-}
-
-/// Attributes the findings about the parts to the queue's metric, and replaces those of an earlier call with `load`.
-fn adopt_findings(details: &mut Details, load: &QueueLoad) {
-    let findings = &mut details.findings;
-    findings.retain(|finding| {
-        !matches!(
-            finding.cause,
-            Cause::Queue(_) | Cause::UnusableQueuePart(..) | Cause::TooManyRunning { .. }
-        )
-    });
-    for name in findings.iter_mut().filter_map(|finding| finding.metric.as_mut()) {
-        if QueuePart::from_name(name).is_some() {
-            NAME.clone_into(name);
-        }
-    }
-    findings.push(Finding::general(Cause::Queue(Box::new(*load)), None));
-    for name in &mut details.infinite {
-        if QueuePart::from_name(name).is_some_and(|part| part != QueuePart::JobSecondsFrom) {
-            NAME.clone_into(name);
-        }
-    }
+    worst.unwrap_or(Reading::Fresh { value: slots, evidence })
 }
 
 /// Returns `amount * numerator / denominator`. It rounds down, so that rounding never adds a replica.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 
-use crate::{Quantity, Replicas};
+use crate::Quantity;
 
 /// The outcome of reading one metric once.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,8 +48,9 @@ pub enum Reading {
     Partial {
         /// The value of the covered part.
         value: Quantity,
-        /// The reason why the value is incomplete.
-        cause: PartialCause,
+        /// The probe's result, if the response had a warning. Such a value still needs a probe, because it may also be
+        /// stale. Otherwise a [`Cause`](crate::Cause) says why the value is incomplete.
+        warning: Option<Evidence>,
     },
     /// The query failed, or its response was unusable.
     Failed(Failure),
@@ -71,45 +72,6 @@ pub enum Evidence {
     /// The query cannot be probed, because it cannot be parsed or has no selector. Instead, a gap in its data blocks
     /// scaling down for one lookback.
     Unprobeable,
-}
-
-/// The reason why a value covers only part of the load.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PartialCause {
-    /// The response had a warning that is not merely informational.
-    Warning {
-        /// The probe's result. A value with a warning still needs a probe, because it may also be stale.
-        evidence: Evidence,
-    },
-    /// There are fewer series than one lookback ago, and removed replicas do not explain the drop.
-    FewerSeries {
-        /// The current number of series.
-        now: u64,
-        /// The number of series one lookback ago.
-        before: u64,
-    },
-    /// Scrape targets that recently had series are down (`up` is 0).
-    TargetsDown {
-        /// The number of scrape targets that are down.
-        down: u64,
-    },
-    /// The series are younger than the query's lookback, so its rate is too low.
-    YoungSeries {
-        /// The lookback that the series do not fill yet.
-        look_back: SignedDuration,
-    },
-    /// The query for the number of samples in the range failed, so the value may be too low.
-    UnknownFill {
-        /// The class of that failure.
-        class: FailureClass,
-    },
-    /// Some Ready pods have no series.
-    FewerPods {
-        /// The number of pods that have a series.
-        covered: u64,
-        /// The number of Ready pods.
-        ready: Replicas,
-    },
 }
 
 /// A query or probe that returned no usable response.
@@ -295,9 +257,7 @@ impl Reading {
                 evidence: Evidence::Unprobed,
                 ..
             } | Self::Partial {
-                cause: PartialCause::Warning {
-                    evidence: Evidence::Unprobed
-                },
+                warning: Some(Evidence::Unprobed),
                 ..
             }
         )
@@ -309,21 +269,23 @@ impl Reading {
         match self {
             Self::Fresh { value, evidence } => Self::Partial {
                 value,
-                cause: PartialCause::Warning { evidence },
+                warning: Some(evidence),
             },
             other => other,
         }
     }
 
+    /// Returns the reading as Partial, if it has a value.
+    pub(crate) fn partial(&self) -> Self {
+        match self.value_for_scale_up() {
+            Some(value) => Self::Partial { value, warning: None },
+            None => self.clone(),
+        }
+    }
+
     /// Returns whether the reading comes from a response with a warning (R3).
-    pub(crate) const fn is_warned(&self) -> bool {
-        matches!(
-            self,
-            Self::Partial {
-                cause: PartialCause::Warning { .. },
-                ..
-            }
-        )
+    pub const fn is_warned(&self) -> bool {
+        matches!(self, Self::Partial { warning: Some(_), .. })
     }
 
     /// Returns the reading's quality, without its data.

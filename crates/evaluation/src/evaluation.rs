@@ -1,8 +1,7 @@
 //! The steps of an evaluation, in their order.
 
 use autoscaler_core::removal::RemovalInput;
-use autoscaler_core::{Decision, Details, Fight, History, Inputs, Reading};
-use autoscaler_promql::Measured;
+use autoscaler_core::{Decision, History, Measured, Observation, decide};
 
 use crate::checks::{asleep, before_change, empty_rates, low_results, seen_series};
 use crate::host::{Host, Source};
@@ -23,12 +22,10 @@ pub struct Outcome {
     pub decision: Decision,
     /// See [`Tentative::free`].
     pub free: Option<Box<Decision>>,
-    /// The fight with another writer that reverts the operator's changes (R22).
-    pub fight: Option<Fight>,
-    /// The schedules, forecasts, cap and pods that the decision has used.
-    pub details: Details,
-    /// The reading of the `maxReplicasFrom` query, if the spec has one.
-    pub cap_reading: Option<Reading>,
+    /// What the decision has read.
+    pub observation: Observation,
+    /// The result of the `maxReplicasFrom` query, if the spec has one.
+    pub cap: Option<Measured>,
 }
 
 impl<'a> Evaluation<'a> {
@@ -59,17 +56,15 @@ impl<'a> Evaluation<'a> {
         Some(tentative)
     }
 
-    /// Limits the decision if another writer keeps reverting the operator's changes, and stores its history.
-    pub fn finish(self, Tentative { mut decision, free }: Tentative, host: &mut impl Host) -> Outcome {
-        let fight = decision.limit_in_fight(&self.0.spec.policy);
+    /// Stores the decision's history.
+    pub fn finish(self, Tentative { decision, free }: Tentative, host: &mut impl Host) -> Outcome {
         let (history, _) = host.state();
         *history = decision.history.clone();
         Outcome {
             decision,
             free,
-            fight,
-            details: self.0.details,
-            cap_reading: self.0.cap,
+            observation: self.0.target.observation,
+            cap: self.0.cap,
         }
     }
 
@@ -86,17 +81,13 @@ impl<'a> Evaluation<'a> {
 
     /// Decides again, now with the pods that a scale-down could remove (R34).
     pub fn decide_with_pods(&mut self, pods: RemovalInput, host: &mut impl Host) -> Tentative {
-        self.0.details.busy_pods = Some(pods);
+        self.0.target.observation.busy_pods = Some(pods);
         self.0.decide(host)
     }
 
     /// Returns a decision that only explains the metrics, without data checks or any change of state.
     pub fn into_explanation(self, history: &History) -> Decision {
-        let mut results = self.0;
-        results.fill_inputs();
-        let (spec, target) = (results.spec, &results.target);
-        let mut inputs = Inputs::new(&spec.policy, &target.observation, history, target.now);
-        inputs.queue = spec.queue.as_deref().copied();
-        inputs.decide(&mut results.details, |_, _| None)
+        let Results { spec, target, .. } = self.0;
+        decide(&spec.policy, &target.observation, history, target.now)
     }
 }

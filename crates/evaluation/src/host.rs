@@ -6,9 +6,9 @@ use std::pin::Pin;
 
 use autoscaler_core::forecast::Forecast;
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, History, MetricPolicy, Quantity, Reading, TargetKind};
+use autoscaler_core::{Cause, Failure, History, Measured, MetricPolicy, Quantity, Reading, TargetKind};
 use autoscaler_promql::checks::Mean;
-use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
+use autoscaler_promql::{PodNames, ProbeContext};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::memory::Memory;
@@ -49,7 +49,7 @@ pub trait Source {
     /// Returns the most that a pod can use of a resource, in the unit of a target value, if it is CPU with a limit.
     fn cpu_limit(&self, resource: &Resource, unit: TargetKind) -> Option<f64>;
     /// Runs the data checks that precede a change (R1).
-    async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked;
+    async fn probe(&self, metric: &QueryMetric, measured: Measured, context: &ProbeContext) -> Measured;
     /// Reports a rate that has series, but too few samples for a result (R41), or that the probe has failed.
     async fn check_rates(&self, metric: &QueryMetric, context: &ProbeContext) -> Option<Cause>;
     /// Returns a selector without series, if a query has had only its default value for hours (R4).

@@ -4,7 +4,7 @@ mod state;
 
 use std::collections::BTreeMap;
 
-use autoscaler_core::{Cause, Finding, History, TargetKind};
+use autoscaler_core::{Cause, History, TargetKind};
 use futures::future::join_all;
 
 use self::state::OutdatedRange;
@@ -22,19 +22,21 @@ pub(crate) async fn read_recent(results: &mut Results<'_>, host: &mut impl Host)
     }
     let source = &host.source();
     let mut reads = Vec::new();
-    for &(metric, range) in &outdated {
+    for &(_, metric, range) in &outdated {
         reads.push(async move { source.recent_latency(metric, range.ready_for?).await });
     }
     let answers = host.wait(&mut results.target, Box::pin(join_all(reads))).await?;
-    for ((metric, OutdatedRange { may_step, .. }), recent) in outdated.into_iter().zip(answers) {
+    for ((index, metric, OutdatedRange { may_step, .. }), recent) in outdated.into_iter().zip(answers) {
         // With evidence, the timer must allow no step without it.
         if recent.is_some()
             && let Some(state) = host.state().1.latencies.get_mut(&metric.name)
         {
             state.end_wait();
         }
-        let finding = Finding::new(&metric.name, Cause::OutdatedLatency { recent, may_step });
-        results.findings.of_checks.push(finding);
+        results
+            .of(index)
+            .causes
+            .push(Cause::OutdatedLatency { recent, may_step });
     }
     Some(())
 }
@@ -44,7 +46,7 @@ fn find_outdated<'a>(
     results: &Results<'a>,
     history: &History,
     states: &mut BTreeMap<String, LatencyState>,
-) -> Vec<(&'a QueryMetric, OutdatedRange)> {
+) -> Vec<(usize, &'a QueryMetric, OutdatedRange)> {
     let mut outdated = Vec::new();
     let (observed, now) = (&results.target.observation, results.target.now);
     // Without a Ready count, R8 already keeps scale-ups a range apart.
@@ -55,21 +57,18 @@ fn find_outdated<'a>(
         scaled_at = Some(now);
     }
     let mut known = std::mem::take(states);
-    for (policy, result) in results.spec.policy.metrics.iter().zip(&results.metrics) {
+    for (index, (policy, (metric, result))) in results.spec.policy.metrics.iter().zip(results.metrics()).enumerate() {
         if let Some(target) = policy.target.filter(|target| target.kind() == TargetKind::Value)
-            && let Some(metric) = results
-                .spec
-                .query(&policy.name)
-                .filter(|metric| metric.checks.is_checked)
+            && let Some(metric) = metric.as_query().filter(|metric| metric.checks.is_checked)
             && let Some(range) = metric.query.plan().ok().and_then(|plan| plan.latency_range)
         {
             let mut state = known.remove(&policy.name).unwrap_or_default();
             if let Some(found) = state.observe(scaled_at, ready.get(), observed.replicas.get(), range, now)
-                && let Some(value) = result.reading().value()
+                && let Some(value) = result.reading.value()
                 // A correction for late samples can raise the value.
                 && (value > target.amount() || history.has_late_samples)
             {
-                outdated.push((metric, found));
+                outdated.push((index, metric, found));
             } else {
                 state.end_wait();
             }

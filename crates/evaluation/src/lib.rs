@@ -7,7 +7,6 @@
 
 mod checks;
 mod evaluation;
-mod findings;
 mod host;
 mod latency;
 mod memory;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
 use autoscaler_api::{OwnerCheck, Queue, ReadyPolicy, Spec};
-use autoscaler_core::queue::{self, QueuePart, QueuePolicy};
+use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, WhenMissing};
 use autoscaler_promql::checks::Mean;
@@ -53,8 +53,6 @@ pub struct CompiledSpec {
     pub busy_pods: Option<Arc<BusyPodsSpec>>,
     /// The query of `spec.maxReplicasFrom`.
     pub cap: Option<Arc<QueryMetric>>,
-    /// The settings of `spec.queue`.
-    pub queue: Option<Arc<QueuePolicy>>,
     /// Whether `spec.ownerCheck` is `Disabled`.
     pub ignores_owner: bool,
     /// Whether `spec.readyPolicy` is `IgnoreMetrics`, which is the default.
@@ -151,7 +149,6 @@ impl CompiledSpec {
         Ok(Self {
             busy_pods: busy_pods.map(Arc::new),
             cap: cap.map(Arc::new),
-            queue: spec.queue_policy()?.map(Arc::new),
             ignores_owner: spec.owner_check == Some(OwnerCheck::Disabled),
             is_ready_without_metrics: spec.ready_policy != Some(ReadyPolicy::RequireMetrics),
             is_trusted_to_wake: spec.is_trusted_to_wake(),
@@ -178,7 +175,6 @@ impl CompiledSpec {
             planning: None,
             busy_pods: None,
             cap: None,
-            queue: None,
             ignores_owner: false,
             is_ready_without_metrics: true,
             is_trusted_to_wake: false,

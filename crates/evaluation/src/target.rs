@@ -1,7 +1,7 @@
 //! The observed state of the workload that an evaluation decides on.
 
 use autoscaler_core::history::ReadinessLoss;
-use autoscaler_core::{History, Observation, Startup};
+use autoscaler_core::{History, Observation};
 use autoscaler_promql::{PodNames, ProbeContext, Workload};
 use jiff::Timestamp;
 
@@ -12,7 +12,7 @@ use crate::spec::QueryMetric;
 pub struct Target {
     /// The time of the observation.
     pub now: Timestamp,
-    /// The replicas, pods and rollout. Each decision fills in the readings.
+    /// What a decision reads. The steps of an evaluation add the metrics.
     pub observation: Observation,
     /// Why the target's pods are unknown, if a metric needs them.
     pub pods_error: Option<String>,
@@ -24,12 +24,6 @@ pub struct Target {
     pub serving_pods: Option<PodNames>,
     /// The replicas that turned unready.
     pub readiness_loss: ReadinessLoss,
-    /// How far the replicas have started, if that is known.
-    pub startup: Option<Startup>,
-    /// Whether the target is a Deployment with pods of an older template (R18).
-    pub has_old_replica_set: bool,
-    /// The name of the pod whose member is leaving its cluster, if there is one (M5).
-    pub leaver: Option<String>,
     /// Whether a cluster is moving to a member count that was decided earlier (M20).
     pub has_member_goal: bool,
 }
@@ -38,7 +32,9 @@ impl Target {
     /// Returns the settings of a metric's data checks, with the target's pod names and replicas added.
     pub(crate) fn probe_context(&self, metric: &QueryMetric, history: &History) -> ProbeContext {
         let Observation { replicas, ready, .. } = self.observation;
+        let covered = metric.query.spans() + metric.query.offset();
         ProbeContext {
+            samples_since: self.now.saturating_sub(covered).unwrap_or(self.now),
             namespace: self.namespace.clone(),
             pod_names: self.name_pattern.clone().or_else(|| self.current_pod_names()),
             serving_pods: self.serving_pods.clone(),

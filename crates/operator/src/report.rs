@@ -210,17 +210,14 @@ fn operation(membership: &MembershipState) -> Option<OperationGauge> {
     })
 }
 
-fn readings(Decided { decision, details, .. }: &Decided) -> Vec<ReadingGauges> {
-    let reading = |step: &MetricStep| {
-        let forecast = details.forecasts.get(&step.metric);
-        ReadingGauges {
-            metric: step.metric.clone(),
-            class: step.reading.class(),
-            value: step.proposal.map(|proposal| proposal.compared.as_f64()),
-            target: step.target.map(|target| target.amount().as_f64()),
-            forecast: forecast.copied().map(Box::new),
-            queue: decision.queue_of(step).copied().map(Box::new),
-        }
+fn readings(Decided { decision, .. }: &Decided) -> Vec<ReadingGauges> {
+    let reading = |step: &MetricStep| ReadingGauges {
+        metric: step.metric.clone(),
+        class: step.reading.class(),
+        value: step.proposal.map(|proposal| proposal.compared.as_f64()),
+        target: step.target.map(|target| target.amount().as_f64()),
+        forecast: step.forecast.map(Box::new),
+        queue: step.queue.clone(),
     };
     decision.metrics().map(reading).collect()
 }
@@ -277,10 +274,10 @@ fn never_seen(acted: &Acted) -> Option<EventNote> {
     if !matches!(acted.effect(), Effect::Scaled { to: Replicas::ZERO, .. }) {
         return None;
     }
-    let mut findings = acted.decided()?.decision.trail.findings.iter();
-    let found = findings.find(|finding| matches!(finding.cause, Cause::NeverSeen { .. }))?;
+    let mut causes = acted.decided()?.decision.causes();
+    let found = causes.find(|cause| matches!(cause, Cause::NeverSeen { .. }))?;
     let reason = reason::METRIC_NEVER_SEEN.to_owned();
-    Some(EventNote::condition(false, reason, explain::cause(&found.cause)))
+    Some(EventNote::condition(false, reason, explain::cause(found)))
 }
 
 /// Returns the pending membership events and removes them from `membership`. Adds an event for each important condition

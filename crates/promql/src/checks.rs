@@ -60,16 +60,15 @@ mod timing;
 mod understated;
 mod wake_check;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use autoscaler_core::per_pod::{PodSample, PodSamples};
-use autoscaler_core::{Cause, Evidence, Failure, PartialCause, Quantity, Reading};
+use autoscaler_core::per_pod::PodSample;
+use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use futures::future::{join, try_join_all};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::plan::{Correction, Leaf, PlannedQuery, QueryPlan};
+use crate::plan::{Correction, Leaf, QueryPlan};
 use crate::response::QueryResult;
-pub use client::Measured;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 pub use mean::Mean;
@@ -143,60 +142,6 @@ pub trait Store {
     async fn has_scrape_targets(&self, look_back: SignedDuration) -> Result<bool, Failure>;
 }
 
-/// A query's result, with the findings of the data checks.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Checked {
-    /// The reading. With `perPod` its value is the sum of the pods.
-    pub reading: Reading,
-    /// With `perPod`, the value of each pod.
-    pub amounts: BTreeMap<String, Quantity>,
-    /// The findings that explain why the reading blocks scaling, limits a scale-down, or differs from the query's
-    /// result.
-    pub causes: Vec<Cause>,
-    /// The age of the newest samples, if a probe has found that they are late.
-    pub delay: SignedDuration,
-    /// Whether a probe has found that the query adds up queues that several of the target's pods report.
-    pub sums_own_queues: bool,
-}
-
-impl From<QueryResult> for Checked {
-    fn from(QueryResult { reading, amounts }: QueryResult) -> Self {
-        Self {
-            reading,
-            amounts,
-            causes: Vec::new(),
-            delay: SignedDuration::ZERO,
-            sums_own_queues: false,
-        }
-    }
-}
-
-impl From<Reading> for Checked {
-    fn from(reading: Reading) -> Self {
-        QueryResult::from(reading).into()
-    }
-}
-
-impl Checked {
-    /// Returns the samples of a `perPod` query that was sent at `now`.
-    pub fn pod_samples(&self, query: &PlannedQuery, now: Timestamp) -> PodSamples {
-        let since = now
-            .saturating_sub(query.spans() + query.offset() + self.delay)
-            .unwrap_or(now);
-        let amounts = self.amounts.iter();
-        amounts
-            .map(|(pod, &value)| (pod.clone(), PodSample { value, since }))
-            .collect()
-    }
-
-    /// Records `cause`, and turns a Fresh reading into a Partial one, which can only scale up. A reading that is
-    /// already Partial keeps its `PartialCause`.
-    fn hold(&mut self, cause: Cause, context: &ProbeContext) {
-        cause.hold(&mut self.reading, context.workload.replicas);
-        self.causes.push(cause);
-    }
-}
-
 /// Verifies that a missing or NaN result really means no load, so that it may count as 0 (R4). This check runs at every
 /// evaluation. With `dataChecks: Disabled`, the result counts as 0 without it.
 ///
@@ -208,8 +153,14 @@ pub async fn after_query<S: Store>(
     result: QueryResult,
     may_be_zero: bool,
     context: &ProbeContext,
-) -> Checked {
-    let mut checked = Checked::from(result);
+) -> Measured {
+    let since = context.samples_since;
+    let sample = |(pod, value)| (pod, PodSample { value, since });
+    let mut checked = Measured::new(result.reading);
+    checked.samples = context
+        .per_pod
+        .is_some()
+        .then(|| result.amounts.into_iter().map(sample).collect());
     if !context.is_checked {
         checked.reading = verified(checked.reading);
     }
@@ -237,17 +188,28 @@ pub async fn after_query<S: Store>(
 }
 
 /// Runs the checks that apply before a change of the replica count. Only a numeric reading that has not been probed yet
-/// is checked. The result has only the causes that these checks have found.
+/// is checked.
 pub async fn before_change<S: Store>(
     store: &S,
     plan: &QueryPlan,
-    mut checked: Checked,
+    mut measured: Measured,
     context: &ProbeContext,
-) -> Checked {
-    checked.causes.clear();
-    if !checked.reading.is_unprobed() {
-        return checked;
+) -> Measured {
+    if measured.reading.is_unprobed() {
+        // A check may replace the causes of other checks, but not those that were known before.
+        let earlier = std::mem::take(&mut measured.causes);
+        measured = probe_and_check(store, plan, measured, context).await;
+        measured.causes.splice(..0, earlier);
     }
+    measured
+}
+
+async fn probe_and_check<S: Store>(
+    store: &S,
+    plan: &QueryPlan,
+    mut checked: Measured,
+    context: &ProbeContext,
+) -> Measured {
     checked.reading = verified(checked.reading);
     let probes = plan
         .leaves
@@ -256,15 +218,18 @@ pub async fn before_change<S: Store>(
     let selectors = match try_join_all(probes).await {
         Ok(selectors) => selectors,
         Err(failure) => {
-            checked.hold(Cause::ProbeFailed(failure), context);
+            checked.hold(Cause::ProbeFailed(failure));
             return checked;
         }
     };
-    checked.delay = selectors
+    let delay = selectors
         .iter()
         .filter_map(Selected::lateness)
         .max()
         .unwrap_or_default();
+    for sample in checked.samples.iter_mut().flat_map(|samples| samples.values_mut()) {
+        sample.since = context.samples_since.saturating_sub(delay).unwrap_or(sample.since);
+    }
     checked.sums_own_queues =
         plan.is_sum_of_queues() && context.per_pod.is_none() && selectors.iter().any(|it| it.current.pods.len() > 1);
     let is_total = ranges::is_total(plan, context);
@@ -280,16 +245,16 @@ pub async fn before_change<S: Store>(
         // A short range also looks like stale samples or a range that is not full, but only its own remedy helps.
         Some(cause @ Cause::ShortRange { .. }) => {
             checked.causes.clear();
-            checked.hold(cause, context);
+            checked.hold(cause);
             if is_total && checked.reading.value().is_none_or(|value| value == Quantity::ZERO) {
                 checked.reading = Reading::Missing { source_proven: false };
             }
         }
-        Some(cause) if is_fresh => checked.hold(cause, context),
+        Some(cause) if is_fresh => checked.hold(cause),
         None if is_fresh => {
             match Box::pin(understated::find(store, &selectors, &checked, is_total, context)).await {
                 Ok(causes) => checked.causes.extend(causes),
-                Err(failure) => checked.hold(Cause::ProbeFailed(failure), context),
+                Err(failure) => checked.hold(Cause::ProbeFailed(failure)),
             }
             checked
                 .causes
@@ -300,7 +265,7 @@ pub async fn before_change<S: Store>(
     // This applies beside a hold too, which must not make an outage look like the normal wait after a deploy.
     match Box::pin(understated::unready_replicas(store, &selectors, context)).await {
         Ok(cause) => checked.causes.extend(cause),
-        Err(failure) => checked.hold(Cause::ProbeFailed(failure), context),
+        Err(failure) => checked.hold(Cause::ProbeFailed(failure)),
     }
     checked
 }
@@ -310,18 +275,19 @@ async fn check_selectors<S: Store>(
     store: &S,
     plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
-    mut checked: Checked,
+    mut checked: Measured,
     context: &ProbeContext,
-) -> Checked {
+) -> Measured {
     let (stale, has_fresh) = by_age(selectors, context.max_sample_age);
     // A rate over stale samples is too low. If it is only added to a fresh selector, it can hide load but cannot cause
     // a false scale-up, so the reading need not be Stale.
     let has_only_faded = has_fresh && !plan.has_inverse && !stale.iter().any(|it| it.leaf.lingers);
     if let Some(oldest) = stale.first().filter(|_| !has_only_faded) {
         let (age, limit) = (oldest.age().unwrap_or_default(), context.max_sample_age);
-        return Checked {
+        return Measured {
+            reading: Reading::Stale { age, limit },
             causes: vec![oldest.stale_samples()],
-            ..Reading::Stale { age, limit }.into()
+            ..checked
         };
     }
     if plan.has_constant && selectors.iter().all(Selected::has_no_series) {
@@ -330,20 +296,20 @@ async fn check_selectors<S: Store>(
     // A stale selector that still finds series has no staleness markers. Its series have not ended normally, so their
     // data may be lost.
     let at_newest = if let Some(silent) = stale.iter().find(|it| it.current.series > 0) {
-        checked.hold(silent.stale_samples(), context);
+        checked.hold(silent.stale_samples());
         None
     } else {
-        correction::for_delay(store, plan, selectors, &mut checked, context).await
+        correction::for_delay(store, plan, selectors, &mut checked).await
     };
     let loss = loss::find(store, selectors, context).await;
     match loss.unwrap_or_else(|failure| Some(Cause::ProbeFailed(failure))) {
         Some(cause) if cause.missing_pods().is_some() && context.can_estimate => checked.causes.push(cause),
-        Some(cause) => checked.hold(cause, context),
+        Some(cause) => checked.hold(cause),
         None => {}
     }
     correction::for_double_count(store, selectors, &mut checked, at_newest, context).await;
     if plan.has_inverse {
-        correction::for_unequal_delays(store, selectors, &mut checked, context).await;
+        correction::for_unequal_delays(store, selectors, &mut checked).await;
     }
     checked
 }
@@ -355,7 +321,7 @@ fn verified(reading: Reading) -> Reading {
         Reading::Fresh { value, .. } => Reading::Fresh { value, evidence },
         Reading::Partial {
             value,
-            cause: PartialCause::Warning { .. },
+            warning: Some(_),
         } => Reading::Fresh { value, evidence }.warned(),
         other => other,
     }

@@ -28,7 +28,7 @@ mod health;
 mod prometheus;
 mod slots;
 
-pub use checks::{Checked, Measured, ProbeContext, SampleTimes, Workload};
+pub use checks::{ProbeContext, SampleTimes, Workload};
 pub use observer::{Observer, Outcome, RequestKind};
 pub use plan::{Leaf, PlanError, PlannedQuery, QueryPlan};
 pub use pod_names::PodNames;

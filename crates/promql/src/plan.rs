@@ -297,7 +297,7 @@ impl PlannedQuery {
     }
 
     /// Returns the longest offset of any selector that is not a baseline.
-    pub(crate) fn offset(&self) -> SignedDuration {
+    pub fn offset(&self) -> SignedDuration {
         let leaves = self.plan().into_iter().flat_map(|plan| &plan.leaves);
         leaves.map(Leaf::short_offset).max().unwrap_or_default()
     }

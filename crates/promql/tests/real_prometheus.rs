@@ -5,7 +5,7 @@ mod common;
 
 use std::time::Duration;
 
-use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Reading, Seconds, WhenMissing};
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, Reading, Seconds, WhenMissing};
 use autoscaler_promql::plan::{Adjustment, Correction};
 use autoscaler_promql::{PlannedQuery, ProbeContext, Prometheus, SourceConfig};
 use autoscaler_testkit::exporter::Exporter;
@@ -58,12 +58,12 @@ async fn read_and_probe(server: &Server, query: &PlannedQuery, context: &ProbeCo
     checked(&prometheus, query, context).await.reading
 }
 
-/// Returns the cause of a Partial reading.
-fn cause(reading: Reading) -> PartialCause {
-    match reading {
-        Reading::Partial { cause, .. } => cause,
-        other => panic!("expected a Partial reading, got {other:?}"),
-    }
+/// Returns the cause that makes a query's reading Partial.
+async fn loss(server: &Server, text: &str) -> Cause {
+    let prometheus = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+    let measured = checked(&prometheus, &query(text), &context()).await;
+    assert!(matches!(measured.reading, Reading::Partial { .. }), "{measured:?}");
+    measured.loss().unwrap().clone()
 }
 
 #[tokio::test]
@@ -118,8 +118,8 @@ async fn r2_scrape_target_that_is_down_for_longer_than_the_lookback_is_still_dat
     server
         .wait_for(r#"count(up{instance="web-1"} == 0)"#, |down| down > 0.5)
         .await;
-    let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
-    assert_eq!(cause(reading), PartialCause::TargetsDown { down: 1 });
+    let cause = loss(&server, PER_SECOND).await;
+    assert!(matches!(cause, Cause::TargetDown { count: 1, .. }), "{cause:?}");
 }
 
 /// Samples with their own timestamps, such as cAdvisor's, get no staleness marker. An instant selector still finds them
@@ -143,9 +143,12 @@ async fn r2_pod_whose_samples_stop_without_a_staleness_marker_counts_as_missing_
 async fn r2_series_younger_than_the_lookback_give_a_partial_reading() {
     let young = Duration::from_secs(15);
     let server = start(PrometheusOptions::default().with_history(requests("web-0"), young, SECOND, steadily)).await;
-    let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
+    let cause = loss(&server, PER_SECOND).await;
     let look_back = SignedDuration::from_mins(5);
-    assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
+    assert!(
+        matches!(cause, Cause::RangeNotFull { range, .. } if range == look_back),
+        "{cause:?}"
+    );
 }
 
 /// After an outage of less than five minutes, an instant selector with an offset still finds the earlier samples, so
@@ -161,9 +164,12 @@ async fn r2_reading_is_partial_right_after_a_prometheus_outage() {
     let low = server.wait_for(SHORT_RATE, |rate| rate > 0.0).await;
     assert!(low < 50.0, "{low}");
     assert_eq!(server.value("count(requests_total offset 1m)").await, Some(1.0));
-    let reading = read_and_probe(&server, &query(SHORT_RATE), &context()).await;
+    let cause = loss(&server, SHORT_RATE).await;
     let look_back = SignedDuration::from_mins(1);
-    assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
+    assert!(
+        matches!(cause, Cause::RangeNotFull { range, .. } if range == look_back),
+        "{cause:?}"
+    );
 }
 
 /// One pod replaced another after a gap of ten minutes. The number of series is unchanged, but the rate is a fifth too
@@ -179,9 +185,12 @@ async fn r2_reading_is_partial_if_the_range_lacks_over_a_tenth_of_its_samples() 
     let long_rate = "sum(rate(requests_total[50m]))";
     let rate = server.value(long_rate).await.unwrap();
     assert!((70.0..90.0).contains(&rate), "{rate}");
-    let reading = read_and_probe(&server, &query(long_rate), &context()).await;
+    let cause = loss(&server, long_rate).await;
     let look_back = SignedDuration::from_mins(50);
-    assert_eq!(cause(reading), PartialCause::YoungSeries { look_back });
+    assert!(
+        matches!(cause, Cause::RangeNotFull { range, .. } if range == look_back),
+        "{cause:?}"
+    );
 }
 
 /// Six minutes of history are enough for a five-minute range, even if another selector in the query has a longer range.
@@ -246,7 +255,6 @@ async fn r4_missing_result_counts_as_zero_only_after_the_scrape_target_recovers(
         prometheus
             .measure(&query, &[].into(), &context, deadline())
             .await
-            .checked
             .reading
     };
     assert!(matches!(read().await, Reading::Fresh { .. }));
@@ -278,13 +286,7 @@ async fn r3_r4_real_prometheus_responses_give_the_expected_readings() {
     // A quantile without buckets comes with a warning.
     let warned = read("histogram_quantile(0.9, requests_total) or sum(requests_total)").await;
     assert!(
-        matches!(
-            warned,
-            Reading::Partial {
-                cause: PartialCause::Warning { .. },
-                ..
-            }
-        ),
+        matches!(warned, Reading::Partial { warning: Some(_), .. }),
         "{warned:?}"
     );
     assert_eq!(read("requests_total").await, Reading::TooMany { series: 2, pod: None });

@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use autoscaler_api::Spec;
 use autoscaler_api::status::MAX_HISTORY;
 use autoscaler_core::{
-    Change, ChangeCause, Continuity, Evidence, History, MetricReading, Observation, Policy, Quantity, Reading,
-    Replicas, Seconds, Standing, Stored, decide,
+    Change, ChangeCause, Continuity, Evidence, History, Measured, Observation, Policy, Quantity, Reading, Replicas,
+    Seconds, Stored, decide,
 };
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
@@ -81,10 +81,7 @@ fn observation(replicas: Replicas) -> Observation {
     Observation {
         replicas,
         ready: Some(replicas),
-        pods: None,
-        rollout: None,
-        readings: vec![MetricReading::one("rate", reading)],
-        clock_skew: None,
-        standing: Standing::Acts,
+        metrics: vec![Measured::new(reading)],
+        ..Observation::default()
     }
 }

@@ -168,8 +168,7 @@ impl Operator {
             let decided = evaluation.decide(&mut turn).await?;
             Some(evaluation.finish(decided, &mut turn))
         });
-        let autoscaler_evaluation::Outcome { decision, fight, .. } =
-            outcome.expect("no scenario abandons an evaluation");
+        let decision = outcome.expect("no scenario abandons an evaluation").decision;
         self.warns =
             decision.has_data_fault() && !matches!(decision.merged(), Some((_, wanted)) if wanted > decision.current);
         if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
@@ -183,7 +182,9 @@ impl Operator {
             world.target.resize(to, now);
         }
         let mut outcome = Outcome::from_decision(&decision);
-        outcome.because.extend(fight.map(|_| reasons::CONTENDED.to_owned()));
+        outcome
+            .because
+            .extend(decision.trail.fight.map(|_| reasons::CONTENDED.to_owned()));
         outcome
     }
 
@@ -203,7 +204,8 @@ impl Operator {
             observation: Observation {
                 replicas: target.replicas,
                 ready: target.ready(now),
-                readings: Vec::new(),
+                startup: started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment)),
+                has_old_replica_set: target.has_old_replica_set,
                 pods: has_pods.then(|| target.pods.at(now)),
                 rollout: target.rollout(),
                 clock_skew: (skew.abs() > allowed_skew(spec.policy.interval)).then_some(skew),
@@ -211,15 +213,13 @@ impl Operator {
                     Mode::Active => Standing::Acts,
                     Mode::DryRun | Mode::Paused => Standing::Reports,
                 },
+                ..Observation::default()
             },
             pods_error: None,
             namespace: NAMESPACE.to_owned(),
             name_pattern: Some(PodNames::for_stateful_set(STATEFUL_SET)),
             serving_pods: None,
             readiness_loss: self.readiness_loss.clone(),
-            startup: started.map(|started| Startup::new(started, Startup::PROGRESS_DEADLINE, world.is_deployment)),
-            has_old_replica_set: target.has_old_replica_set,
-            leaver: None,
             has_member_goal: false,
         }
     }

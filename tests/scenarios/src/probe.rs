@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
-use autoscaler_core::{Failure, Reading, Replicas};
+use autoscaler_core::{Failure, Measured, Reading, Replicas};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use autoscaler_promql::checks::{self, HISTORY, KnownPods, Origin, Store, Supplier};
 use autoscaler_promql::plan::Correction;
-use autoscaler_promql::{Checked, Leaf, ProbeContext, QueryResult};
+use autoscaler_promql::{Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
 
@@ -40,7 +40,7 @@ pub struct Probes<'a> {
 
 impl<'a> Probes<'a> {
     /// Evaluates the query, and runs the checks of every evaluation. `pods` are the target's, for `perPod`.
-    pub fn measure(&self, pods: &BTreeSet<String>, is_warned: bool, context: &ProbeContext) -> Checked {
+    pub fn measure(&self, pods: &BTreeSet<String>, is_warned: bool, context: &ProbeContext) -> Measured {
         let mut result = self.evaluate(self.series, self.at, pods);
         let has_only_others =
             matches!(result.reading, Reading::Missing { .. }) && self.metric.query.finds_any(self.series, self.at);
@@ -53,7 +53,7 @@ impl<'a> Probes<'a> {
     }
 
     /// Runs the checks before a change of the replica count.
-    pub fn before_change(&self, measured: Checked, context: &ProbeContext) -> Checked {
+    pub fn before_change(&self, measured: Measured, context: &ProbeContext) -> Measured {
         match self.metric.planned.plan() {
             Ok(plan) if measured.reading.is_unprobed() => at_once(checks::before_change(self, plan, measured, context)),
             _ => measured,

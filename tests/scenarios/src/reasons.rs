@@ -3,7 +3,7 @@
 use autoscaler_core::decision::{Asked, Basis, MetricStep, Part};
 use autoscaler_core::history::LastReplica;
 use autoscaler_core::schedule::BoundKind;
-use autoscaler_core::{Cause, Decision, Direction, FailureClass, LimitCause, PartialCause, Reading, Rollout, Trail};
+use autoscaler_core::{Cause, Decision, Direction, FailureClass, LimitCause, Reading, Rollout, Trail};
 
 /// The autoscaler is paused.
 pub const PAUSED: &str = "paused";
@@ -169,17 +169,15 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
         asked,
         corrected,
         limits,
-        findings,
-        forecasts,
+        later_limit: _,
+        schedule,
+        fight: _,
         cap,
         removal: _,
     } = &decision.trail;
     let mut words: Vec<String> = foreign_change.iter().map(|_| "foreign-change".to_owned()).collect();
     for metric in metrics {
-        let causes: Vec<_> = decision
-            .findings(&metric.metric)
-            .filter_map(|it| cause_word(&it.cause))
-            .collect();
+        let causes: Vec<_> = metric.findings().filter_map(|it| cause_word(&it.cause)).collect();
         words.extend(
             metric_words(metric)
                 .chain(causes)
@@ -203,21 +201,24 @@ pub fn for_decision(decision: &Decision) -> Vec<String> {
             words.extend(decision.floor().map(|_| "fallback".to_owned()));
         }
     }
-    for forecast in forecasts {
-        let step = metrics.iter().find(|step| step.metric == forecast.metric);
+    for step in metrics {
         if step
-            .and_then(|step| step.proposal)
-            .is_some_and(|own| own.replicas < forecast.replicas)
+            .proposal
+            .is_some_and(|own| Some(own.replicas) < step.forecast_replicas)
         {
-            words.push(named(&forecast.metric, "forecast"));
+            words.push(named(&step.metric, "forecast"));
         }
     }
     words.extend(cap.map(|_| "cap".to_owned()));
-    for finding in findings.iter().filter(|finding| finding.limit.is_some()) {
-        let word = finding.cause.missing_pods().map_or("lock", |_| "estimate");
-        words.extend(finding.metric.as_ref().map(|metric| named(metric, word)));
+    for step in metrics {
+        for finding in step.findings().filter(|finding| finding.limit.is_some()) {
+            words.push(named(
+                &step.metric,
+                finding.cause.missing_pods().map_or("lock", |_| "estimate"),
+            ));
+        }
     }
-    words.extend(decision.schedule().map(|bound| match bound.kind {
+    words.extend(schedule.as_ref().map(|bound| match bound.kind {
         BoundKind::Minimum => "scheduled-min".to_owned(),
         BoundKind::Maximum => "scheduled-max".to_owned(),
     }));
@@ -245,7 +246,7 @@ fn metric_words(step: &MetricStep) -> impl Iterator<Item = &'static str> {
         Reading::NotANumber { .. } => Some("not-a-number"),
         Reading::TooMany { .. } => Some("too-many-series"),
         // Every other cause has a finding.
-        Reading::Partial { cause, .. } => matches!(cause, PartialCause::Warning { .. }).then_some("warning"),
+        Reading::Partial { warning, .. } => warning.map(|_| "warning"),
         Reading::Failed(failure) => Some(failure_word(failure.class)),
     };
     let part = match step.part {

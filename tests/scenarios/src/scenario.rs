@@ -367,6 +367,7 @@ impl Spec {
             fallback: self.fallback,
             interval: self.interval,
             growth_settle: policy::GROWTH_SETTLE,
+            queue: None,
         }
     }
 }

@@ -3,11 +3,11 @@
 use std::cell::Cell;
 
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, FailureClass, Quantity, Reading, TargetKind};
+use autoscaler_core::{Cause, Failure, FailureClass, Measured, Quantity, Reading, TargetKind};
 use autoscaler_evaluation::Source;
 use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
 use autoscaler_promql::checks::{self, DOWN_AFTER, Mean};
-use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
+use autoscaler_promql::{PodNames, ProbeContext};
 use jiff::SignedDuration;
 
 use crate::probe::Probes;
@@ -71,14 +71,10 @@ impl Source for ScenarioSource<'_> {
         health.answering_since.set(since.or(Some(now)));
         let pods = world.target.pods.at(now).into_iter().map(|pod| pod.name).collect();
         let is_warned = answers == Answers::WithWarning;
-        Measured {
-            checked: self.probes(metric).measure(&pods, is_warned, context),
-            is_infinite: false,
-            other_pod: None,
-        }
+        self.probes(metric).measure(&pods, is_warned, context)
     }
 
-    async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked {
+    async fn probe(&self, metric: &QueryMetric, measured: Measured, context: &ProbeContext) -> Measured {
         self.probes(metric).before_change(measured, context)
     }
 

@@ -2,17 +2,16 @@
 
 use super::Pipeline;
 use crate::decision::MetricStep;
-use crate::forecast::ForecastStep;
 use crate::ratio::Ratio;
 use crate::{Quantity, Replicas, TargetKind};
 
 impl Pipeline<'_> {
     /// Returns a metric's recommendation: its proposal, or that of its forecast if that is larger. A metric without a
     /// proposal has none, because a forecast never counts as a readable metric.
-    pub(super) fn with_forecast(&mut self, step: &MetricStep) -> Option<Replicas> {
+    pub(super) fn with_forecast(&self, step: &mut MetricStep) -> Option<Replicas> {
         let reactive = step.proposal?.replicas;
         let target = step.target.filter(|target| target.kind() == TargetKind::AverageValue);
-        let Some((target, forecast)) = target.zip(self.details.forecasts.get(&step.metric).copied()) else {
+        let Some((target, forecast)) = target.zip(step.forecast) else {
             return Some(reactive);
         };
         let ratio = Ratio::new(forecast.total(), target.amount());
@@ -29,11 +28,7 @@ impl Pipeline<'_> {
         } else {
             ratio.ceil()
         };
-        self.trail.forecasts.push(ForecastStep {
-            metric: step.metric.clone(),
-            forecast,
-            replicas,
-        });
+        step.forecast_replicas = Some(replicas);
         Some(reactive.max(replicas))
     }
 }

@@ -9,13 +9,13 @@ use super::check::Checked;
 use crate::decision::{LimitCause, Rescale};
 use crate::history::Sleep;
 use crate::schedule::BoundKind;
-use crate::{Cause, Decision, Finding, Limit, Replicas};
+use crate::{Decision, Limit, Replicas};
 
 impl Pipeline<'_> {
     pub(super) fn bound(&mut self, wanted: Replicas) -> Replicas {
         let bounds = self.policy.bounds;
-        let (min, max) = self.details.scheduled.effective_bounds(bounds);
-        let floor = self.details.scheduled.minimum_replicas(bounds);
+        let (min, max) = self.observation.scheduled.effective_bounds(bounds);
+        let floor = self.observation.scheduled.minimum_replicas(bounds);
         let is_raised_by_schedule = self.current < floor && floor == self.base;
         if self.base != self.current && !self.history.sleep.is_asleep() && !is_raised_by_schedule {
             self.trail.corrected = Some(Rescale {
@@ -25,14 +25,14 @@ impl Pipeline<'_> {
         }
         let allowed = wanted.clamp(min, max);
         if wanted < floor && floor == allowed {
-            self.note_schedule(BoundKind::Minimum, wanted, allowed);
+            self.note_schedule(BoundKind::Minimum);
             return allowed;
         }
         if is_raised_by_schedule {
-            self.note_schedule(BoundKind::Minimum, self.current, floor);
+            self.note_schedule(BoundKind::Minimum);
         }
         if allowed == max && max < bounds.clamp(wanted) {
-            self.note_schedule(BoundKind::Maximum, wanted, allowed);
+            self.note_schedule(BoundKind::Maximum);
             return allowed;
         }
         if wanted == Replicas::ZERO && bounds.sleeps_after().is_some() {
@@ -55,7 +55,7 @@ impl Pipeline<'_> {
 
     /// Stops a scale-down at the minimum of a malformed schedule, because that schedule might apply now (R32).
     pub(super) fn keep_malformed_minimum(&mut self, wanted: Replicas) -> Replicas {
-        let scheduled = &self.details.scheduled;
+        let scheduled = &self.observation.scheduled;
         let Some(mut bound) = scheduled.malformed_minimum.clone() else {
             return wanted;
         };
@@ -65,25 +65,24 @@ impl Pipeline<'_> {
             return wanted;
         }
         bound.replicas = kept;
-        let limit = Some(Rescale { from: wanted, to: kept });
-        self.schedules.push(Finding::general(Cause::Schedule(bound), limit));
+        self.trail.schedule = Some(bound);
         kept
     }
 
     /// Returns the recommendation if only schedules set the count. It is 0, so that the count falls to the minimum that
     /// applies now. But a malformed schedule might ask for the current count (R32).
     pub(super) fn propose_without_metrics(&mut self) -> Replicas {
-        let Some(mut bound) = self.details.scheduled.while_malformed.clone() else {
+        let Some(mut bound) = self.observation.scheduled.while_malformed.clone() else {
             return Replicas::ZERO;
         };
         bound.replicas = self.base;
-        self.schedules.push(Finding::general(Cause::Schedule(bound), None));
+        self.trail.schedule = Some(bound);
         self.base
     }
 
     /// Returns the scheduled maximum, if the target has more replicas than that.
     pub(super) fn exceeded_maximum(&self) -> Option<Replicas> {
-        let (_, max) = self.details.scheduled.effective_bounds(self.policy.bounds);
+        let (_, max) = self.observation.scheduled.effective_bounds(self.policy.bounds);
         (self.base > max).then_some(max)
     }
 
@@ -92,7 +91,7 @@ impl Pipeline<'_> {
     pub(super) fn scale_down_to_schedule(mut self, max: Replicas, checked: Option<Checked>) -> Decision {
         self.history.sleep = Sleep::default();
         self.trail.limits.clear();
-        self.note_schedule(BoundKind::Maximum, self.current, max);
+        self.note_schedule(BoundKind::Maximum);
         let limited = self.limit_rate(max);
         let unlocked = self.lock_for_target(limited);
         let allowed = self.spare_busy_pods(unlocked);
@@ -100,21 +99,28 @@ impl Pipeline<'_> {
             Some(removal) if removal.delay.is_some() => removal.until,
             _ => self.trail.limits.last().and_then(|limit| limit.until),
         };
+        let decision = self.finish(allowed, checked);
+        let waits_in_fight = decision.trail.fight.is_some_and(|fight| fight.delays.is_some());
         Decision {
             needs_probe: false,
-            next_change,
-            ..self.finish(allowed, checked)
+            next_change: if waits_in_fight {
+                decision.next_change
+            } else {
+                next_change
+            },
+            ..decision
         }
     }
 
-    /// Records that the scheduled minimum or maximum changes the count `from` to `to`.
-    pub(super) fn note_schedule(&mut self, kind: BoundKind, from: Replicas, to: Replicas) {
-        let scheduled = &self.details.scheduled;
+    /// Records that the scheduled minimum or maximum changes the count.
+    pub(super) fn note_schedule(&mut self, kind: BoundKind) {
+        let scheduled = &self.observation.scheduled;
         let bound = match kind {
             BoundKind::Minimum => scheduled.minimum(),
             BoundKind::Maximum => scheduled.maximum(),
         };
-        let finding = bound.map(|it| Finding::general(Cause::Schedule(it.clone()), Some(Rescale { from, to })));
-        self.schedules.extend(finding);
+        if let Some(bound) = bound {
+            self.trail.schedule = Some(bound.clone());
+        }
     }
 }

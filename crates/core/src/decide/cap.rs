@@ -6,10 +6,10 @@ use crate::cap::CapStep;
 
 impl Pipeline<'_> {
     pub(super) fn cap(&mut self, wanted: Replicas) -> Replicas {
-        let Some(cap) = self.details.cap else {
+        let Some(cap) = self.observation.cap else {
             return wanted;
         };
-        let (min, max) = self.details.scheduled.effective_bounds(self.policy.bounds);
+        let (min, max) = self.observation.scheduled.effective_bounds(self.policy.bounds);
         let floor = if cap.is_fresh { min } else { min.max(self.current) };
         let allowed = cap.replicas.max(floor);
         if allowed >= wanted.min(max) {

@@ -1,13 +1,11 @@
 //! Estimates the load of pods that lack data. Each counts as one fully loaded replica (R2).
 
-use std::collections::BTreeMap;
-
 use jiff::{SignedDuration, Timestamp};
 
 use super::Pipeline;
 use super::read::Merged;
-use crate::decision::{Part, Rescale};
-use crate::{Cause, Finding, History, Replicas};
+use crate::decision::{MetricStep, Part, Rescale};
+use crate::{Cause, History, Replicas};
 
 /// The time for which data must be lost before a hold or an estimate enters the stabilization window. It is longer than
 /// a new pod's wait for its first scrape, and than the replacement of a scrape target.
@@ -22,41 +20,40 @@ pub(super) struct Estimate {
     pub(super) window_floor: Replicas,
     /// Whether pods lack data that was complete a short time ago.
     pub(super) is_brief: bool,
-    /// The findings about those pods by their index, with their start time. The strictest also has its limit.
-    pub(super) findings: BTreeMap<usize, Finding>,
 }
 
 impl Pipeline<'_> {
     /// Returns how far the target may scale down while pods lack data, and records when that began for each metric.
-    pub(super) fn estimate(&mut self, stored: &History, merged: &Merged, findings: &[Finding]) -> Estimate {
+    /// The strictest finding about such pods gets the limit.
+    pub(super) fn estimate(&mut self, stored: &History, merged: &Merged) -> Estimate {
         let mut estimate = Estimate::default();
         let mut strictest = None;
         self.history.estimated_since.clear();
-        for (index, finding) in findings.iter().enumerate() {
-            let (Some(missing), Some(metric)) = (finding.cause.missing_pods(), &finding.metric) else {
+        for step in &mut self.trail.metrics {
+            let Some(measured) = measured_replicas(step) else {
                 continue;
             };
-            let Some(measured) = self.measured_replicas(metric) else {
-                continue;
-            };
-            let floor = Replicas::saturating(measured.as_i128() + missing.as_i128()).min(self.current);
-            if floor > estimate.floor {
-                estimate.floor = floor;
-                strictest = Some(index);
+            for finding in &mut step.findings {
+                let Some(missing) = finding.cause.missing_pods() else {
+                    continue;
+                };
+                // While pods come and go, no single one is known to have lacked data until now.
+                if !matches!(finding.cause, Cause::ChangingPods { .. }) {
+                    let known = stored.estimated_since.get(&step.metric).copied();
+                    finding.since = Some(known.unwrap_or(self.now).min(self.now));
+                }
+                let since = finding.since.unwrap_or(self.now);
+                self.history.estimated_since.insert(step.metric.clone(), since);
+                let floor = Replicas::saturating(measured.as_i128() + missing.as_i128()).min(self.current);
+                if floor > estimate.floor {
+                    estimate.floor = floor;
+                    strictest = Some(finding);
+                }
             }
-            let mut dated = finding.clone();
-            // While pods come and go, no single one is known to have lacked data until now.
-            if !matches!(finding.cause, Cause::ChangingPods { .. }) {
-                let known = stored.estimated_since.get(metric).copied();
-                dated.since = Some(known.unwrap_or(self.now).min(self.now));
-            }
-            let since = dated.since.unwrap_or(self.now);
-            self.history.estimated_since.insert(metric.clone(), since);
-            estimate.findings.insert(index, dated);
         }
         if let Some(from) = merged.proposal
             && from < estimate.floor
-            && let Some(finding) = strictest.and_then(|index| estimate.findings.get_mut(&index))
+            && let Some(finding) = strictest
         {
             let to = estimate.floor;
             finding.limit = Some(Rescale { from, to });
@@ -64,24 +61,12 @@ impl Pipeline<'_> {
 
         let incomplete_since = self.update_shared_timer(stored, merged);
         if self.now.duration_since(incomplete_since) < WINDOW_DELAY {
-            estimate.is_brief = !estimate.findings.is_empty();
+            estimate.is_brief = !self.history.estimated_since.is_empty();
         } else {
             // After a scale-down, the removed pods also lack data. They must not raise the recommendation.
             estimate.window_floor = estimate.floor.min(self.limit_after_removal(stored));
         }
         estimate
-    }
-
-    /// Returns what a metric recommends, unless it blocks scaling down anyway.
-    fn measured_replicas(&self, metric: &str) -> Option<Replicas> {
-        let step = self.trail.metrics.iter().find(|it| it.metric == metric)?;
-        if !matches!(step.part, Part::Counts | Part::AssumedZero) {
-            return None;
-        }
-        // A forecast rests on the same incomplete total.
-        let forecast = self.trail.forecasts.iter().find(|it| it.metric == step.metric);
-        let expected = forecast.map_or(Replicas::ZERO, |it| it.replicas);
-        Some(step.proposal?.replicas.max(expected))
     }
 
     /// Records and returns the time since which no evaluation has had complete data. This one timer spans the holds and
@@ -96,4 +81,13 @@ impl Pipeline<'_> {
         }
         since
     }
+}
+
+/// Returns what a metric recommends, unless it blocks scaling down anyway.
+fn measured_replicas(step: &MetricStep) -> Option<Replicas> {
+    if !matches!(step.part, Part::Counts | Part::AssumedZero) {
+        return None;
+    }
+    // A forecast rests on the same incomplete total.
+    Some(step.proposal?.replicas.max(step.forecast_replicas.unwrap_or_default()))
 }

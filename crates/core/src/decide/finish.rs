@@ -14,30 +14,16 @@ impl Pipeline<'_> {
         self.history.last_replicas = Some(self.current);
         self.history.acting = self.observation.standing == Standing::Acts && self.trail.asked != Asked::Disabled;
         let needs_probe = self.needs_probe || self.steady_reading_needs_probe();
-        let is_corrected = |finding: &Finding| matches!(finding.cause, Cause::LateSamples { result: Some(_), .. });
-        self.history.has_late_samples = self.details.findings.iter().any(is_corrected);
-
-        let mut findings = match checked {
-            Some(checked) => self.reported_findings(checked),
-            None => self.given_findings().to_vec(),
-        };
-        findings.append(&mut self.schedules);
-        let mut next_change = None;
-        if !needs_probe && desired == self.current {
-            if let Some(removal) = &self.trail.removal {
-                next_change = removal.until;
-            } else if let Some(last) = self.latest_limit() {
-                next_change = last.until;
-                if !self.trail.limits.contains(&last) {
-                    findings.push(Finding::general(Cause::LaterLimit(Box::new(last)), None));
-                }
-            } else if let Some(LastReplica::StaysUntil(until)) = self.history.sleep.last_replica
-                && self.trail.limits.is_empty()
-            {
-                next_change = Some(until);
-            }
+        let is_corrected = |cause: &Cause| matches!(cause, Cause::LateSamples { result: Some(_), .. });
+        self.history.has_late_samples = self.causes().any(is_corrected);
+        if let Some(checked) = checked {
+            self.select_findings(checked);
         }
-        self.trail.findings = findings;
+        let (desired, next_change) = match self.wait_in_fight(desired) {
+            Some(until) => (self.current, Some(until)),
+            None if !needs_probe && desired == self.current => (desired, self.next_change()),
+            None => (desired, None),
+        };
         Decision {
             at: self.now,
             current: self.current,
@@ -49,31 +35,47 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Returns the findings about the metrics, without those that do not explain this decision.
-    fn reported_findings(&self, mut checked: Checked) -> Vec<Finding> {
-        let mut reported = Vec::new();
-        for (index, finding) in checked.findings.into_iter().enumerate() {
-            let lacks_pods = finding.cause.missing_pods().is_some();
-            let reads_low = lacks_pods || matches!(finding.cause, Cause::FadingRates { .. });
-            let is_omitted = checked.merged.ineffective.contains(&index)
+    /// Keeps only the findings that explain this decision.
+    fn select_findings(&mut self, Checked { merged, lock, .. }: Checked) {
+        let is_scaling_up = merged.proposal > Some(self.current);
+        // Unready replicas do not hide work from a scale to zero, because a metric shows it even without pods.
+        let reports_lock = self.history.sleep.last_replica != Some(LastReplica::Goes);
+        let exceeds_maximum = self.exceeded_maximum().is_some();
+        for (index, step) in self.trail.metrics.iter_mut().enumerate() {
+            let lock = lock.as_ref().filter(|lock| lock.metric == index);
+            step.findings.retain(|Finding { cause, .. }| {
+                let lacks_pods = cause.missing_pods().is_some();
+                let reads_low = lacks_pods || matches!(cause, Cause::FadingRates { .. });
                 // Missing data cannot affect a scale-up.
-                || reads_low && checked.merged.proposal > Some(self.current)
-                // The lock reports the strictest of these.
-                || finding.cause.is_about_unready_or_new_pods()
-                || lacks_pods && checked.lock.as_ref().is_some_and(|lock| lock.explains(&finding));
-            if !is_omitted {
-                reported.push(checked.estimate.findings.remove(&index).unwrap_or(finding));
+                let is_omitted = reads_low && is_scaling_up
+                    // The lock reports the strictest of these.
+                    || cause.is_about_unready_or_new_pods()
+                    || lacks_pods && lock.is_some_and(|lock| lock.explains_missing_pods);
+                !is_omitted
+            });
+            let lock = lock.filter(|_| reports_lock);
+            step.findings.extend(lock.map(|lock| lock.finding.clone()));
+            // A scheduled maximum overrides the limits of the data checks.
+            if exceeds_maximum {
+                step.findings.retain(|finding| finding.limit.is_none());
             }
         }
-        // Unready replicas do not hide work from a scale to zero, because a metric shows it even without pods.
-        if self.history.sleep.last_replica != Some(LastReplica::Goes) {
-            reported.extend(checked.lock.map(|lock| lock.finding));
+    }
+
+    /// Returns when a delayed change can happen, and records the limit that ends last.
+    fn next_change(&mut self) -> Option<Timestamp> {
+        if let Some(removal) = &self.trail.removal {
+            return removal.until;
         }
-        // A scheduled maximum overrides the limits of the data checks.
-        if self.exceeded_maximum().is_some() {
-            reported.retain(|finding| finding.limit.is_none());
+        if let Some(last) = self.latest_limit() {
+            let until = last.until;
+            self.trail.later_limit = Some(last).filter(|last| !self.trail.limits.contains(last));
+            return until;
         }
-        reported
+        match self.history.sleep.last_replica {
+            Some(LastReplica::StaysUntil(until)) if self.trail.limits.is_empty() => Some(until),
+            _ => None,
+        }
     }
 
     /// Returns the blocking limit that ends last, if that is known.

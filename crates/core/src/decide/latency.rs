@@ -1,39 +1,31 @@
 //! Limits the scale-up of a latency whose range still has the slow requests from before the last scale-up (R40).
 
-use super::Pipeline;
+use super::{Metric, Pipeline};
 use crate::decision::{Basis, MetricStep, Proposal};
-use crate::{Cause, MetricPolicy, Quantity, Replicas};
+use crate::{Cause, Quantity, Replicas};
 
 impl Pipeline<'_> {
-    /// Limits the proposal of each latency whose range is outdated. Returns the indices of the ineffective findings.
-    pub(super) fn limit_latencies(&self, steps: &mut [MetricStep]) -> Vec<usize> {
-        let mut ineffective = Vec::new();
+    /// Limits the proposal of each latency whose range is outdated. Drops the finding if the proposal needs no limit.
+    pub(super) fn limit_latencies(&self, steps: &mut [MetricStep]) {
         let has_tight_cap = self.has_tight_cap(steps);
-        for (metric, step) in self.policy.metrics.iter().zip(steps) {
-            let found = self.causes_of(&metric.name).find_map(|(index, cause)| match *cause {
-                Cause::OutdatedLatency { recent, may_step } => Some((index, recent, may_step)),
-                _ => None,
+        for (metric, step) in self.metrics().zip(steps) {
+            step.findings.retain(|finding| {
+                let (&Cause::OutdatedLatency { recent, may_step }, Some(proposal)) =
+                    (&finding.cause, &mut step.proposal)
+                else {
+                    return true;
+                };
+                let limited = self.limit_latency(metric, *proposal, recent, may_step, has_tight_cap);
+                *proposal = limited.unwrap_or(*proposal);
+                limited.is_some()
             });
-            if let (Some((index, recent, may_step)), Some(proposal)) = (found, step.proposal) {
-                match self.limit_latency(metric, proposal, recent, may_step, has_tight_cap) {
-                    Some(limited) => step.proposal = Some(limited),
-                    None => ineffective.push(index),
-                }
-            }
         }
-        ineffective
-    }
-
-    /// Returns whether a finding that is not among the `ineffective` ones says that the metric's range is outdated.
-    pub(super) fn is_outdated_latency(&self, step: &MetricStep, ineffective: &[usize]) -> bool {
-        let mut causes = self.causes_of(&step.metric);
-        causes.any(|(index, it)| matches!(it, Cause::OutdatedLatency { .. }) && !ineffective.contains(&index))
     }
 
     /// Returns whether the cap is at most twice what the other metrics recommend, plus a tenth for their tolerance.
     fn has_tight_cap(&self, steps: &[MetricStep]) -> bool {
-        let Some(cap) = self.details.cap else { return false };
-        let others = steps.iter().filter(|step| !self.is_outdated_latency(step, &[]));
+        let Some(cap) = self.observation.cap else { return false };
+        let others = steps.iter().filter(|step| !step.is_outdated_latency());
         let most = others.filter_map(|step| Some(step.proposal?.replicas.get())).max();
         most.is_some_and(|most| cap.replicas.get() <= most.saturating_mul(22).div_ceil(10))
     }
@@ -47,7 +39,7 @@ impl Pipeline<'_> {
     /// Returns `None` if the proposal needs no limit.
     fn limit_latency(
         &self,
-        metric: &MetricPolicy,
+        metric: Metric<'_>,
         proposal: Proposal,
         recent: Option<Quantity>,
         may_step: bool,
@@ -64,7 +56,7 @@ impl Pipeline<'_> {
         }
         let supported = match recent {
             Some(recent) => self
-                .with_replacements(self.propose(metric, metric.target?, recent))
+                .with_replacements(self.propose(metric, metric.policy.target?, recent))
                 .min(wanted),
             None if may_step => wanted,
             None => self.current,

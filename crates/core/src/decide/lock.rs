@@ -44,7 +44,7 @@ impl Pipeline<'_> {
             .rollout
             .filter(|rollout| rollout.is_in_progress(self.now));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
-        let pause = self.transitions.has_invalid_pause.then_some(LimitCause::InvalidPause);
+        let pause = self.observation.has_invalid_pause.then_some(LimitCause::InvalidPause);
         rollout.map(LimitCause::Rollout).or(skew).or(pause)
     }
 

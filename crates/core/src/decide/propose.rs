@@ -2,10 +2,9 @@
 
 use std::cmp::Ordering;
 
-use super::Pipeline;
+use super::{Metric, Pipeline};
 use crate::decision::{Basis, MetricStep, Proposal};
-use crate::finding::{Effect, queue_load};
-use crate::queue::{NAME as QUEUE, QueueLoad};
+use crate::finding::Effect;
 use crate::ratio::{Ratio, desired_replicas};
 use crate::{Cause, Direction, Evidence, MetricPolicy, Quantity, Reading, Replicas, Target, TargetKind};
 
@@ -16,7 +15,7 @@ impl Pipeline<'_> {
     /// and the larger for scaling down.
     pub(super) fn propose_for(
         &self,
-        metric: &MetricPolicy,
+        metric: Metric<'_>,
         target: Target,
         load: Quantity,
         reading: &Reading,
@@ -51,8 +50,9 @@ impl Pipeline<'_> {
     }
 
     /// Returns whether a cause is a correction (R2, R2a) that leaves the metric's proposal unchanged.
-    pub(super) fn is_ineffective_correction(&self, cause: &Cause, metric: &MetricPolicy, step: &MetricStep) -> bool {
-        let (Some(target), Some(proposal), Some(load)) = (step.target, step.proposal, metric.load(&step.reading))
+    pub(super) fn is_ineffective_correction(&self, cause: &Cause, metric: Metric<'_>, step: &MetricStep) -> bool {
+        let (Some(target), Some(proposal), Some(load)) =
+            (step.target, step.proposal, metric.policy.load(&step.reading))
         else {
             return false;
         };
@@ -62,7 +62,7 @@ impl Pipeline<'_> {
         };
         let replicas = |load| self.propose(metric, target, load).replicas;
         // The numbers in a queue's findings are those of one query, and not slots.
-        if let Some(queue) = self.queue_of(metric) {
+        if let Some(queue) = metric.queue {
             return replicas(queue.uncorrected_slots) == proposal.replicas;
         }
         // Either the proposal does not use the corrected value, or only another correction has changed it.
@@ -75,7 +75,7 @@ impl Pipeline<'_> {
     ///   not cause a scale-down.
     /// - `value` (R8) multiplies the ratio by the Ready replicas to scale up. Otherwise every evaluation would multiply
     ///   the count again while pods start. To scale down, it multiplies by the replicas that have started.
-    pub(super) fn propose(&self, metric: &MetricPolicy, target: Target, load: Quantity) -> Proposal {
+    pub(super) fn propose(&self, metric: Metric<'_>, target: Target, load: Quantity) -> Proposal {
         let load = load.or_zero_if_negative();
         let total = Ratio::new(load, target.amount());
         let (ratio, compared) = match target.kind() {
@@ -87,8 +87,8 @@ impl Pipeline<'_> {
         };
         let down = self.policy.scale_down.tolerance;
         let mut up = self.policy.scale_up.tolerance;
-        if self
-            .queue_of(metric)
+        if metric
+            .queue
             .is_some_and(|queue| queue.is_blocked() && !queue.policy.has_own_tolerance)
         {
             up = Quantity::ZERO;
@@ -99,7 +99,7 @@ impl Pipeline<'_> {
             match (ratio.cmp_one(), target.kind()) {
                 (Ordering::Equal, _) => (self.current, Basis::WithinTolerance),
                 (Ordering::Less, TargetKind::Value) => (ratio.times_ceil(self.started_replicas()), Basis::BelowTarget),
-                (Ordering::Greater, TargetKind::Value) => self.scale_up_by_ratio(metric, ratio),
+                (Ordering::Greater, TargetKind::Value) => self.scale_up_by_ratio(metric.policy, ratio),
                 (Ordering::Less, TargetKind::AverageValue | TargetKind::Utilization) => {
                     (desired_replicas(load, target.amount()), Basis::BelowTarget)
                 }
@@ -119,7 +119,7 @@ impl Pipeline<'_> {
     /// Returns the replicas that are Ready or have been. If none is known to have been Ready, all count. All also count
     /// until the progress deadline of a scale-up, because a starting pod may report 0 and lower a mean.
     pub(super) fn started_replicas(&self) -> Replicas {
-        let Some(startup) = self.transitions.startup else {
+        let Some(startup) = self.observation.startup else {
             return self.current;
         };
         let may_be_starting = self
@@ -130,14 +130,6 @@ impl Pipeline<'_> {
             return self.current;
         }
         startup.started.min(self.current)
-    }
-
-    /// Returns the load of `spec.queue`, if `metric` is its metric.
-    pub(super) fn queue_of(&self, metric: &MetricPolicy) -> Option<&QueueLoad> {
-        if metric.name != QUEUE {
-            return None;
-        }
-        queue_load(&self.details.findings)
     }
 
     /// Returns the scale-up proposal for a target value of type `value`. It is the ratio times the Ready replicas, plus

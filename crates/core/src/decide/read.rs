@@ -4,14 +4,14 @@ use std::borrow::Cow;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::Pipeline;
 use super::sleep::{propose_from_zero, propose_one};
+use super::{Metric, Pipeline};
 use crate::decision::{Asked, Floor, MetricStep, Part, Proposal};
 use crate::history::Gap;
 use crate::per_pod::{Pod, PodCounts, PodMetric, PodMetricError, PodProposal, treat_leaver_as_ready};
 use crate::reading::ReadingClass;
 use crate::{
-    Cause, Evidence, Failure, FailureClass, Limit, LimitCause, MetricPolicy, MetricReading, Quantity, Reading,
+    Cause, Evidence, Failure, FailureClass, Finding, Limit, LimitCause, Measured, MetricPolicy, Quantity, Reading,
     Replicas, WhenMissing,
 };
 
@@ -22,8 +22,6 @@ pub(super) struct Merged {
     /// Whether the target may scale down. That requires a proposal, and Fresh readings from all metrics that are not
     /// ignored.
     pub(super) may_scale_down: bool,
-    /// The indices of the caller's findings that have left a proposal unchanged, although they could have changed it.
-    pub(super) ineffective: Vec<usize>,
 }
 
 /// A metric's reading and, for a per-pod metric, the result of evaluating its pods.
@@ -53,34 +51,23 @@ impl Pipeline<'_> {
             return Merged {
                 proposal: Some(self.propose_without_metrics()),
                 may_scale_down: true,
-                ineffective: Vec::new(),
             };
         }
-        let mut steps = Vec::with_capacity(self.policy.metrics.len());
-        for metric in &self.policy.metrics {
-            steps.push(self.read_one(metric));
-        }
-        let mut ineffective = Vec::new();
+        let mut steps: Vec<MetricStep> = self.metrics().map(|metric| self.read_one(metric)).collect();
         if !self.history.sleep.is_asleep() {
-            for (metric, step) in self.policy.metrics.iter().zip(&steps) {
-                let causes = self.causes_of(&metric.name);
-                let corrections = causes.filter(|(_, cause)| self.is_ineffective_correction(cause, metric, step));
-                ineffective.extend(corrections.map(|(index, _)| index));
-            }
-            ineffective.extend(self.limit_latencies(&mut steps));
+            self.limit_latencies(&mut steps);
         }
         let names = |name: &String| self.policy.metrics.iter().any(|metric| metric.name == *name);
         self.history.not_fresh_since.retain(|name, _| names(name));
         self.history.gaps.retain(|name, _| names(name));
 
         let mut best = None;
-        for (index, step) in steps.iter().enumerate() {
+        for (index, step) in steps.iter_mut().enumerate() {
             let Some(proposal) = self.with_forecast(step) else {
                 continue;
             };
             // On a tie, the first metric in the spec wins, unless the summary of a later one explains more.
-            let explains_more =
-                self.queue_of(&self.policy.metrics[index]).is_some() || self.is_outdated_latency(step, &ineffective);
+            let explains_more = step.queue.is_some() || step.is_outdated_latency();
             if best.is_none_or(|(_, most)| proposal > most || proposal == most && explains_more) {
                 best = Some((index, proposal));
             }
@@ -100,88 +87,71 @@ impl Pipeline<'_> {
         Merged {
             proposal,
             may_scale_down: blocker.is_none() && proposal.is_some(),
-            ineffective,
         }
     }
 
     /// Ignores the metrics, as while a schedule switches the target off. Its pods then export no series, and that must
     /// not count as an outage.
     pub(super) fn forget_metrics(&mut self) {
-        self.ignores_metrics = true;
         self.history.unread_since = None;
         self.history.not_fresh_since.clear();
         self.history.estimated_since.clear();
     }
 
-    fn read_one(&mut self, metric: &MetricPolicy) -> MetricStep {
-        let needs_pods = metric.target.is_some_and(|target| target.activation().is_none());
-        if self.history.sleep.is_asleep() && needs_pods {
-            self.history.not_fresh_since.remove(&metric.name);
-            return MetricStep {
-                metric: metric.name.clone(),
-                reading: Reading::Missing { source_proven: false },
-                target: metric.target,
-                proposal: None,
-                pods: None,
-                part: Part::Ignored,
+    fn read_one(&mut self, metric: Metric<'_>) -> MetricStep {
+        let Metric { policy, measured, .. } = metric;
+        let is_asleep = self.history.sleep.is_asleep();
+        let unread = Reading::Missing { source_proven: false };
+        let mut step = MetricStep::new(policy.name.clone(), unread, policy.target, Part::Ignored);
+        step.forecast = measured.forecast;
+        step.queue = metric.queue.copied().map(Box::new);
+        if is_asleep && policy.target.is_some_and(|target| target.activation().is_none()) {
+            // The metric needs pods.
+            self.history.not_fresh_since.remove(&policy.name);
+        } else {
+            let evaluated = self.evaluate_metric(metric);
+            if let Some(until) = evaluated.lags_until {
+                self.lagging.insert(policy.name.clone(), until);
+            }
+            (step.reading, step.pods) = (evaluated.reading, evaluated.pods);
+            // This comes first, because it needs the gap as the previous evaluation left it.
+            let (load, part) = self.load_of(metric, &step.reading);
+            step.part = part;
+            self.note_gap(metric, &step.reading);
+            step.proposal = match (policy.target, load) {
+                (Some(target), _) if is_asleep && measured.is_infinite => Some(propose_one(target)),
+                (Some(target), Some(load)) if is_asleep => Some(propose_from_zero(target, load)),
+                (Some(target), Some(load)) => {
+                    let of_total = || self.propose_for(metric, target, load, &step.reading);
+                    Some(evaluated.proposal.unwrap_or_else(of_total))
+                }
+                (None, _) | (_, None) => None,
             };
         }
-        let EvaluatedMetric {
-            reading,
-            proposal,
-            pods,
-            lags_until,
-        } = self.evaluate_metric(metric);
-        if let Some(until) = lags_until {
-            self.lagging.insert(metric.name.clone(), until);
-        }
-        // This comes first, because it needs the gap as the previous evaluation left it.
-        let (load, part) = self.load_of(metric, &reading);
-        self.note_gap(metric, &reading);
-        let proposal = match (metric.target, load) {
-            (Some(target), _) if self.history.sleep.is_asleep() && self.is_infinite(metric) => {
-                Some(propose_one(target))
-            }
-            (Some(target), Some(load)) if self.history.sleep.is_asleep() => Some(propose_from_zero(target, load)),
-            (Some(target), Some(load)) => {
-                Some(proposal.unwrap_or_else(|| self.propose_for(metric, target, load, &reading)))
-            }
-            (None, _) | (_, None) => None,
-        };
-        MetricStep {
-            metric: metric.name.clone(),
-            reading,
-            target: metric.target,
-            proposal,
-            pods,
-            part,
-        }
+        let causes = measured.causes.iter();
+        let effective = causes.filter(|cause| is_asleep || !self.is_ineffective_correction(cause, metric, &step));
+        step.findings = effective.cloned().map(Finding::new).collect();
+        step
     }
 
-    /// Returns a metric's reading and, for a per-pod metric, its proposal.
-    ///
-    /// The reading is Missing if no relevant pod has a sample. If the caller supplied no reading, that is an internal
-    /// failure, not missing data.
-    fn evaluate_metric(&self, metric: &MetricPolicy) -> EvaluatedMetric {
-        let found = self.observation.readings.iter().find(|found| found.name == metric.name);
-        let Some(MetricReading { name: _, reading, pods }) = found else {
-            return EvaluatedMetric::only(Reading::Failed(Failure::of(FailureClass::Internal)));
-        };
-        let reading = reading.clone();
-        let (Some(samples), Some(target)) = (pods, metric.target) else {
+    /// Returns a metric's reading and, for a per-pod metric, its proposal. The reading is Missing if no relevant pod has
+    /// a sample.
+    fn evaluate_metric(&self, Metric { policy, measured, .. }: Metric<'_>) -> EvaluatedMetric {
+        let reading = measured.reading.clone();
+        let (Some(samples), Some(target)) = (&measured.samples, policy.target) else {
             return EvaluatedMetric::only(reading);
         };
         let failed = |class| EvaluatedMetric::only(Reading::Failed(Failure::of(class)));
         let is_missing = matches!(reading, Reading::Missing { .. });
-        let pods = self.details.pods.get(&metric.name).or(self.observation.pods.as_ref());
+        let pods = measured.pods.as_ref().or(self.observation.pods.as_ref());
         let pods = match pods {
             Some(pods) if is_missing || reading.value().is_some() => pods,
             None if reading.value().is_some() => return failed(FailureClass::PodsUnknown),
             Some(_) | None => return EvaluatedMetric::only(reading),
         };
-        let mut pods = self.with_fading_as_young(metric, pods);
+        let mut pods = with_fading_as_young(measured, pods);
         let mut samples = Cow::Borrowed(samples);
-        if let Some(leaver) = self.transitions.leaver
+        if let Some(leaver) = &self.observation.leaver
             && !is_missing
         {
             treat_leaver_as_ready(leaver, pods.to_mut(), samples.to_mut(), self.now);
@@ -189,7 +159,7 @@ impl Pipeline<'_> {
         let pod_metric = PodMetric {
             target: target.into(),
             tolerance: (self.policy.scale_down.tolerance, self.policy.scale_up.tolerance),
-            warm_up: metric.warm_up,
+            warm_up: policy.warm_up,
             current: self.current,
             pods: &pods,
             samples: &samples,
@@ -229,23 +199,10 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Clears the start time of the pods whose rates fade. They then count like young pods, whose values are also too
-    /// low (R10).
-    fn with_fading_as_young<'p>(&self, metric: &MetricPolicy, pods: &'p [Pod]) -> Cow<'p, [Pod]> {
-        let mut pods = Cow::Borrowed(pods);
-        for (_, cause) in self.causes_of(&metric.name) {
-            if let Cause::FadingRates { pods: fading, .. } = cause {
-                for pod in pods.to_mut().iter_mut().filter(|pod| fading.contains(&pod.name)) {
-                    pod.started = None;
-                }
-            }
-        }
-        pods
-    }
-
     /// Returns the load that a reading represents, and the reading's role in the decision.
-    fn load_of(&mut self, metric: &MetricPolicy, reading: &Reading) -> (Option<Quantity>, Part) {
-        let may_lack_samples = self.causes_of(&metric.name).any(|(_, it)| it.may_lack_samples());
+    fn load_of(&mut self, metric: Metric<'_>, reading: &Reading) -> (Option<Quantity>, Part) {
+        let (metric, measured) = (metric.policy, metric.measured);
+        let may_lack_samples = measured.causes.iter().any(Cause::may_lack_samples);
         let is_absent = matches!(reading, Reading::Missing { .. }) && !may_lack_samples;
         if is_absent && metric.when_missing == WhenMissing::Ignore {
             self.note_ignored(&metric.name);
@@ -253,7 +210,7 @@ impl Pipeline<'_> {
         }
         let load = metric.load(reading);
         let is_assumed = load != reading.value();
-        if (is_assumed || reading.class() == ReadingClass::Fresh) && !self.is_infinite(metric) {
+        if (is_assumed || reading.class() == ReadingClass::Fresh) && !measured.is_infinite {
             self.history.not_fresh_since.remove(&metric.name);
             return (load, if is_assumed { Part::AssumedZero } else { Part::Counts });
         }
@@ -285,19 +242,16 @@ impl Pipeline<'_> {
         }
     }
 
-    pub(super) fn is_infinite(&self, metric: &MetricPolicy) -> bool {
-        self.details.infinite.contains(&metric.name)
-    }
-
     /// Tracks gaps in a metric's data (R2).
     ///
     /// If a query cannot be probed, a gap of more than two intervals blocks scaling down for one lookback afterwards. A
     /// failed request counts as a gap only if the source was down.
-    fn note_gap(&mut self, metric: &MetricPolicy, reading: &Reading) {
+    fn note_gap(&mut self, metric: Metric<'_>, reading: &Reading) {
+        let (metric, measured) = (metric.policy, metric.measured);
         let is_missing_part = |cause: &Cause| matches!(cause, Cause::UnusableQueuePart(_, Reading::Missing { .. }));
         match reading {
             Reading::Missing { .. } => self.begin_gap(metric, Gap::Since(self.now)),
-            Reading::Partial { .. } if self.causes_of(&metric.name).any(|(_, it)| is_missing_part(it)) => {
+            Reading::Partial { .. } if measured.causes.iter().any(is_missing_part) => {
                 self.begin_gap(metric, Gap::Since(self.now));
             }
             // A source that is down may not have scraped its targets either.
@@ -421,4 +375,18 @@ fn blocker_of(step: &MetricStep) -> Option<LimitCause> {
         metric: step.metric.clone(),
         reading: step.reading.clone(),
     })
+}
+
+/// Clears the start time of the pods whose rates fade. They then count like young pods, whose values are also too
+/// low (R10).
+fn with_fading_as_young<'p>(measured: &Measured, pods: &'p [Pod]) -> Cow<'p, [Pod]> {
+    let mut pods = Cow::Borrowed(pods);
+    for cause in &measured.causes {
+        if let Cause::FadingRates { pods: fading, .. } = cause {
+            for pod in pods.to_mut().iter_mut().filter(|pod| fading.contains(&pod.name)) {
+                pod.started = None;
+            }
+        }
+    }
+    pods
 }

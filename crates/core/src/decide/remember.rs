@@ -149,7 +149,7 @@ impl Pipeline<'_> {
 
     /// Returns the scheduled minimum. It counts as a recommendation, so that the window applies when it ends (R32).
     fn scheduled_minimum(&self) -> Replicas {
-        self.details.scheduled.minimum_replicas(self.policy.bounds)
+        self.observation.scheduled.minimum_replicas(self.policy.bounds)
     }
 
     fn record_in_scale_down_window(&mut self, entry: &WindowEntry) {
@@ -191,12 +191,11 @@ impl Pipeline<'_> {
     /// Lowers `recommended` if the last samples of removed pods count their load twice (R2a). Otherwise each step of a
     /// scale-down would restart the window.
     fn without_removed_pods(&self, stored: &History, recommended: Replicas) -> Replicas {
-        let mut findings = self.details.findings.iter();
-        if !findings.any(|it| matches!(it.cause, Cause::CountedTwice { .. })) {
+        if !self.causes().any(|it| matches!(it, Cause::CountedTwice { .. })) {
             return recommended;
         }
         let mut highest = self.limit_after_removal(stored);
-        for (metric, step) in self.policy.metrics.iter().zip(&self.trail.metrics) {
+        for (metric, step) in self.metrics().zip(&self.trail.metrics) {
             let proposal = match (step.target, step.reading.value_for_scale_up()) {
                 (Some(target), Some(corrected)) if step.pods.is_none() && Some(corrected) < step.reading.value() => {
                     Some(self.propose(metric, target, corrected))
@@ -205,7 +204,7 @@ impl Pipeline<'_> {
             };
             highest = highest.max(proposal.map_or(Replicas::ZERO, |it| it.replicas));
         }
-        let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
+        let forecasts = self.trail.metrics.iter().filter_map(|it| it.forecast_replicas);
         recommended.min(forecasts.fold(highest, Ord::max))
     }
 
@@ -214,7 +213,7 @@ impl Pipeline<'_> {
     /// mostly new.
     fn without_assumed_load(&self) -> (Replicas, bool) {
         let serving = self.observation.ready.unwrap_or(self.current);
-        let forecasts = self.trail.forecasts.iter().map(|it| it.replicas);
+        let forecasts = self.trail.metrics.iter().filter_map(|it| it.forecast_replicas);
         let mut highest = forecasts.max().unwrap_or_default();
         let mut is_complete = true;
         for (metric, step) in self.policy.metrics.iter().zip(&self.trail.metrics) {

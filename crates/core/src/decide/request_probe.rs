@@ -2,7 +2,7 @@
 
 use super::Pipeline;
 use super::check::Checked;
-use crate::{Decision, History, MetricReading, Quantity, Replicas};
+use crate::{Decision, History, Measured, Quantity, Replicas};
 
 impl Pipeline<'_> {
     /// Returns whether the decision would rest on unchecked data. `stored` is the history before this decision, and
@@ -20,11 +20,12 @@ impl Pipeline<'_> {
         let was_held = !stored.not_fresh_since.is_empty() || !stored.estimated_since.is_empty();
         let counts_down_again = was_held && self.history.sleep.idle_since.is_some();
         // A forecast learns from a reading even while a maximum or a cap holds the count, and may act on it later.
-        let is_learned = !self.details.forecasts.is_empty() && (wanted > bounded || self.trail.cap.is_some());
+        let has_forecast = self.observation.metrics.iter().any(|it| it.forecast.is_some());
+        let is_learned = has_forecast && (wanted > bounded || self.trail.cap.is_some());
         // The window keeps a higher recommendation, which may come from the samples of removed pods (R2a).
         let may_be_doubled = wanted > self.limit_after_removal(stored);
         let matters = bounded != self.base || is_idle || counts_down_again || is_learned || may_be_doubled;
-        let is_unverified = matters && self.observation.readings.iter().any(|it| it.reading.is_unprobed());
+        let is_unverified = matters && self.observation.metrics.iter().any(|it| it.reading.is_unprobed());
         is_unverified || (is_idle && self.would_wake().is_none())
     }
 
@@ -34,10 +35,8 @@ impl Pipeline<'_> {
     /// `or vector(0)`. If the probe cannot confirm such a 0, the idle timer must stop or the fallback must start (R4).
     pub(super) fn steady_reading_needs_probe(&self) -> bool {
         let relies_on_zero = self.history.sleep.idle_since.is_some() || self.policy.fallback.is_some();
-        let may_be_constant = |metric: &MetricReading| {
-            metric.reading.value() == Some(Quantity::ZERO) && self.details.with_constant.contains(&metric.name)
-        };
-        let mut unprobed = self.observation.readings.iter().filter(|it| it.reading.is_unprobed());
+        let may_be_constant = |metric: &Measured| metric.reading.value() == Some(Quantity::ZERO) && metric.has_constant;
+        let mut unprobed = self.observation.metrics.iter().filter(|it| it.reading.is_unprobed());
         unprobed.any(|metric| self.history.has_late_samples || relies_on_zero && may_be_constant(metric))
     }
 
@@ -46,9 +45,9 @@ impl Pipeline<'_> {
         self.needs_probe = true;
         // Keep the start times of the estimates and holds, because only a probe can show that the data is back.
         self.history.estimated_since.clone_from(&stored.estimated_since);
-        for metric in self.observation.readings.iter().filter(|it| it.reading.is_unprobed()) {
-            if let Some(since) = stored.not_fresh_since.get(&metric.name) {
-                self.history.not_fresh_since.insert(metric.name.clone(), *since);
+        for metric in self.metrics().filter(|it| it.measured.reading.is_unprobed()) {
+            if let Some(since) = stored.not_fresh_since.get(&metric.policy.name) {
+                self.history.not_fresh_since.insert(metric.policy.name.clone(), *since);
             }
         }
         let held = self.base;

@@ -5,14 +5,13 @@
 
 use jiff::Timestamp;
 
-use super::Pipeline;
+use super::{Metric, Pipeline};
 use crate::decision::{Basis, MetricStep, Part, Proposal, Rescale};
-use crate::finding::wake_time;
 use crate::history::{LastReplica, Sleep};
 use crate::policy::Source;
 use crate::ratio::Ratio;
 use crate::schedule::BoundKind;
-use crate::{Decision, Direction, Limit, LimitCause, MetricPolicy, Quantity, RateUnit, Replicas, SelectPolicy, Target};
+use crate::{Cause, Decision, Direction, Limit, LimitCause, Quantity, RateUnit, Replicas, SelectPolicy, Target};
 
 const ONE: Replicas = Replicas::new(1);
 
@@ -33,8 +32,10 @@ impl Pipeline<'_> {
     /// or if the autoscaler is new and its minimum or a scheduled maximum is 0.
     pub(super) fn is_scaled_to_zero(&self) -> bool {
         let is_new = self.history.last_replicas.is_none();
-        let may_sleep = self.policy.bounds.sleeps_after().is_some() || self.details.scheduled.is_off();
-        self.history.sleep.is_asleep() || is_new && may_sleep || self.details.scheduled.may_be_restored(&self.history)
+        let may_sleep = self.policy.bounds.sleeps_after().is_some() || self.observation.scheduled.is_off();
+        self.history.sleep.is_asleep()
+            || is_new && may_sleep
+            || self.observation.scheduled.may_be_restored(&self.history)
     }
 
     /// Decides for a target that is scaled to zero.
@@ -42,21 +43,21 @@ impl Pipeline<'_> {
     /// No window, cooldown, tolerance or probe delays the first replicas, because waking needlessly costs little.
     pub(super) fn wake(mut self) -> Decision {
         self.history.sleep = Sleep::beginning(self.history.sleep.since.unwrap_or(self.now));
-        let scheduled = &self.details.scheduled;
+        let scheduled = &self.observation.scheduled;
         let bounds = self.policy.bounds;
         if scheduled.is_off() {
             self.forget_metrics();
-            self.note_schedule(BoundKind::Maximum, self.current, Replicas::ZERO);
+            self.note_schedule(BoundKind::Maximum);
             return self.finish(Replicas::ZERO, None);
         }
         let (min, _) = scheduled.effective_bounds(bounds);
         if scheduled.minimum_replicas(bounds) == min {
-            self.note_schedule(BoundKind::Minimum, self.current, min);
+            self.note_schedule(BoundKind::Minimum);
             return self.finish(min, None);
         }
         if bounds.lowest() > Replicas::ZERO {
             if min < bounds.min() {
-                self.note_schedule(BoundKind::Maximum, bounds.min(), min);
+                self.note_schedule(BoundKind::Maximum);
             }
             self.trail.corrected = Some(Rescale {
                 from: self.current,
@@ -66,8 +67,8 @@ impl Pipeline<'_> {
         }
         // Work may wait unseen if the metrics have no series, or if a schedule has removed the last replica without the
         // wake check. So start one replica, and let the usual rule decide whether it can go.
-        let is_due = wake_time(&self.details.findings).is_some_and(|at| at <= self.now);
-        let least = Replicas::new((is_due || self.details.was_switched_off).into());
+        let is_due = self.causes().filter_map(Cause::wake_time).any(|at| at <= self.now);
+        let least = Replicas::new((is_due || self.observation.was_switched_off).into());
         let wanted = self.read_and_merge().proposal.unwrap_or(Replicas::ZERO).max(least);
         if wanted == Replicas::ZERO {
             return self.finish(wanted, None);
@@ -104,12 +105,12 @@ impl Pipeline<'_> {
     /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
     pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
-        let scheduled = &self.details.scheduled;
+        let scheduled = &self.observation.scheduled;
         let minimum = scheduled.minimum().or(scheduled.malformed_minimum.as_ref());
         let (Some(after), None) = (self.policy.bounds.sleeps_after(), minimum) else {
             return false;
         };
-        let steps = self.policy.metrics.iter().zip(&self.trail.metrics);
+        let steps = self.metrics().zip(&self.trail.metrics);
         let work = steps.filter_map(|(metric, step)| self.work(metric, step)).max();
         let startup_deadline = self.startup_deadline();
         let sleep = &mut self.history.sleep;
@@ -136,7 +137,7 @@ impl Pipeline<'_> {
     /// Returns the progress deadline of a woken target, while none of its pods has been Ready. The idle time begins
     /// only then, because otherwise a pod that starts slowly would never serve the work that woke it.
     fn startup_deadline(&self) -> Option<Timestamp> {
-        let startup = self.transitions.startup.filter(|it| it.started == Replicas::ZERO)?;
+        let startup = self.observation.startup.filter(|it| it.started == Replicas::ZERO)?;
         let mut changes = self.history.changes.as_slice().iter();
         let woken = changes.rfind(|change| change.from == Replicas::ZERO)?.at;
         let deadline = woken.checked_add(startup.progress_deadline).ok()?;
@@ -144,21 +145,20 @@ impl Pipeline<'_> {
     }
 
     /// Returns what the metric shows about pending work, or `None` if the metric cannot be read without pods.
-    fn work(&self, metric: &MetricPolicy, step: &MetricStep) -> Option<Work> {
-        let Some(target) = metric.target else {
+    fn work(&self, metric: Metric<'_>, step: &MetricStep) -> Option<Work> {
+        let Some(target) = step.target else {
             return Some(Work::Unknown);
         };
         let above = target.activation()?;
         let load = step.reading.value().unwrap_or_default();
-        let estimated_since = self.history.estimated_since.get(&metric.name).copied();
-        let forecast = self.details.forecasts.get(&metric.name);
-        let expects_work = forecast.is_some_and(|forecast| forecast.is_work(target));
+        let estimated_since = self.history.estimated_since.get(&step.metric).copied();
+        let expects_work = step.forecast.is_some_and(|forecast| forecast.is_work(target));
         Some(match step.blocks_since().or(estimated_since) {
-            _ if load > above || expects_work || self.is_infinite(metric) => Work::Some,
+            _ if load > above || expects_work || metric.measured.is_infinite => Work::Some,
             Some(since) if self.is_brief(since) => Work::BrieflyUnknown,
             Some(_) => Work::Unknown,
             None if step.part == Part::Ignored || target.distrusts_zero() && load <= Quantity::ZERO => {
-                Work::MayBeAbsent(metric.name.clone())
+                Work::MayBeAbsent(step.metric.clone())
             }
             None => Work::None,
         })
@@ -169,7 +169,7 @@ impl Pipeline<'_> {
     pub(super) fn would_wake(&self) -> Option<bool> {
         let mut targets = self.policy.metrics.iter().filter_map(|metric| metric.target);
         let by_kind = targets.any(|target| target.activation().is_some() && target.source() == Source::Adapter);
-        by_kind.then_some(true).or(self.details.would_wake)
+        by_kind.then_some(true).or(self.observation.would_wake)
     }
 
     /// Returns 0 replicas for an idle target, regardless of per-pod metrics.

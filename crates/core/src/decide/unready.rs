@@ -18,45 +18,41 @@ use crate::{Cause, Finding, Quantity, Replicas, TargetKind};
 pub(super) struct UnreadyLock {
     /// The fewest replicas that the pods allow.
     pub(super) floor: Replicas,
+    /// The position of the metric that has the finding.
+    pub(super) metric: usize,
     pub(super) finding: Finding,
     /// Whether the finding also explains why pods of its metric lack data.
-    explains_missing_pods: bool,
-}
-
-impl UnreadyLock {
-    /// Returns whether the lock makes a finding about pods without data redundant.
-    pub(super) fn explains(&self, finding: &Finding) -> bool {
-        self.explains_missing_pods && finding.metric == self.finding.metric
-    }
+    pub(super) explains_missing_pods: bool,
 }
 
 impl Pipeline<'_> {
     /// Returns the lock, if unready or new pods limit a scale-down or are a fault.
-    pub(super) fn unready_lock(
-        &self,
-        merged: &Merged,
-        estimate: &Estimate,
-        findings: &[Finding],
-    ) -> Option<UnreadyLock> {
+    pub(super) fn unready_lock(&self, merged: &Merged, estimate: &Estimate) -> Option<UnreadyLock> {
         let proposal = merged.proposal.unwrap_or(self.current);
         let rollout = self.unfinished_rollout();
-        let candidates = rollout.iter().chain(findings);
-        let floors = candidates.filter_map(|it| Some((self.floor_of(it, proposal)?, it)));
+        let steps = self.trail.metrics.iter().enumerate();
+        let found = steps.flat_map(|(metric, step)| step.findings.iter().map(move |it| (metric, &it.cause)));
+        let candidates = rollout.iter().map(|(metric, cause)| (*metric, cause)).chain(found);
+        let floors = candidates.filter_map(|(metric, cause)| {
+            let floor = self.floor_of(cause, &self.trail.metrics[metric], proposal)?;
+            Some((floor, metric, cause))
+        });
         // Of equal floors, the first wins, so that an unfinished rollout is named.
-        let (floor, strictest) = floors.min_by_key(|(floor, it)| Reverse((*floor, it.cause.is_readiness_fault())))?;
-        let is_fault = strictest.cause.is_readiness_fault();
+        let (floor, metric, cause) = floors.min_by_key(|(floor, _, it)| Reverse((*floor, it.is_readiness_fault())))?;
+        let is_fault = cause.is_readiness_fault();
         let mut lock = UnreadyLock {
             floor: Replicas::ZERO,
-            finding: strictest.clone(),
+            metric,
+            finding: Finding::new(cause.clone()),
             explains_missing_pods: false,
         };
         // While a metric is unusable, it is unknown whether the lock would apply. Stuck pods may be the cause.
         if !merged.may_scale_down {
             return is_fault.then_some(lock);
         }
-        let (min, _) = self.details.scheduled.effective_bounds(self.policy.bounds);
+        let (min, _) = self.observation.scheduled.effective_bounds(self.policy.bounds);
         // An outage is reported even if unready pods already count as fully loaded, as they do with `perPod` (R10).
-        let is_outage = strictest.cause == Cause::MostlyUnready { is_outage: true };
+        let is_outage = *cause == Cause::MostlyUnready { is_outage: true };
         if floor <= min || proposal > self.current || floor <= proposal.max(estimate.floor) && !is_outage {
             return None;
         }
@@ -71,8 +67,8 @@ impl Pipeline<'_> {
     }
 
     /// Records an outage until its lock has ended.
-    pub(super) fn record_outage(&mut self, merged: &Merged, findings: &[Finding]) {
-        let has = |is_outage| findings.iter().any(|it| it.cause == Cause::MostlyUnready { is_outage });
+    pub(super) fn record_outage(&mut self, merged: &Merged) {
+        let has = |is_outage| self.causes().any(|it| *it == Cause::MostlyUnready { is_outage });
         if has(true) {
             self.history.had_outage = true;
         } else if merged.may_scale_down && !has(false) {
@@ -80,26 +76,22 @@ impl Pipeline<'_> {
         }
     }
 
-    /// Reports the unready replicas of a rollout that no longer blocks scaling down, whatever the kind of metric.
-    fn unfinished_rollout(&self) -> Option<Finding> {
+    /// Reports the unready replicas of a rollout that no longer blocks scaling down, for the metric that wins.
+    fn unfinished_rollout(&self) -> Option<(usize, Cause)> {
         let Asked::Merged { winner, .. } = self.trail.asked else {
             return None;
         };
         let unready = self.current.saturating_sub(self.observation.ready?);
-        if !self.transitions.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
+        if !self.observation.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
             return None;
         }
-        let metric = &self.trail.metrics[winner].metric;
-        Some(Finding::new(metric, Cause::UnfinishedRollout { unready }))
+        Some((winner, Cause::UnfinishedRollout { unready }))
     }
 
-    /// Returns the fewest replicas that a finding allows, or `None` if it does not concern unready or new pods.
-    fn floor_of(&self, finding: &Finding, proposal: Replicas) -> Option<Replicas> {
-        let Effect::Limits(pods) = finding.cause.effect() else {
+    /// Returns the fewest replicas that a cause allows, or `None` if it does not concern unready or new pods.
+    fn floor_of(&self, cause: &Cause, step: &MetricStep, proposal: Replicas) -> Option<Replicas> {
+        let Effect::Limits(pods) = cause.effect() else {
             return None;
-        };
-        let Some(step) = self.trail.metrics.iter().find(|it| finding.is_about(&it.metric)) else {
-            return Some(Replicas::ZERO);
         };
         let floor = match (pods, self.load_in_replicas(step)) {
             (Unready::Most, _) => self.current.get(),
@@ -155,7 +147,7 @@ impl Pipeline<'_> {
     /// Returns the replicas that are unready now, if a scale-down may keep them and remove Ready ones instead. With
     /// `perPod`, the proposal already includes those that run.
     fn kept_unready_replicas(&self, step: &MetricStep) -> Replicas {
-        let Some(startup) = self.transitions.startup.filter(|it| !it.removes_unready_first) else {
+        let Some(startup) = self.observation.startup.filter(|it| !it.removes_unready_first) else {
             return Replicas::ZERO;
         };
         let unready = startup

@@ -213,9 +213,6 @@ pub fn cause(cause: &Cause) -> String {
         Cause::CannotWake { reason } => format!(
             "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
-        Cause::Schedule(bound) => super::schedule(bound),
-        Cause::LaterLimit(limit) => super::limit(limit),
-        Cause::Queue(load) => super::queue::load(load),
         Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::readings::reading(reading)),
         Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
             empty result means no load"

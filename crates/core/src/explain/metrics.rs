@@ -7,19 +7,19 @@ use super::{causes, decimal, planned, put, queue, time};
 use crate::decision::{Asked, Basis, Floor, MetricStep, Part, Proposal};
 use crate::per_pod::PodCounts;
 use crate::policy::Source;
-use crate::queue::{QueueLoad, QueuePart};
+use crate::queue::QueuePart;
 use crate::{Cause, Decision, Quantity, Reading, Replicas, Target, TargetKind};
 
 /// Describes one metric, such as "metric publish-rate: 173 per replica, target 100, recommends 6".
 pub fn metric(step: &MetricStep) -> String {
-    described(step, None, "", false)
+    described(step, "", false)
 }
 
 /// Describes a metric. If the data checks have `findings` for it, these replace the less specific cause that its
 /// reading gives. During a scale-up, it omits what only concerns scaling down.
-fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants_scale_up: bool) -> String {
+fn described(step: &MetricStep, findings: &str, wants_scale_up: bool) -> String {
     let name = &step.metric;
-    let mut text = match (step.target.zip(step.proposal), queue) {
+    let mut text = match (step.target.zip(step.proposal), &step.queue) {
         (Some((target, proposal)), None) => format!("metric {name}: {}", proposed(step, target, proposal)),
         (None, None) => format!("metric {name}: {}", reading_of(step)),
         (Some(_), Some(load)) if load.holds_batch() => format!(
@@ -29,10 +29,10 @@ fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants
         (Some((_, proposal)), Some(load)) => format!("{name}: {}; {}", queue::load(load), verdict(proposal)),
         (None, Some(_)) => format!("{}: {}", QueuePart::Waiting.name(), reading_of(step)),
     };
-    if let (Some(_), Reading::Partial { cause, .. }) = (step.proposal, &step.reading)
+    if let (Some(_), Reading::Partial { .. }) = (step.proposal, &step.reading)
         && (findings.is_empty() && !wants_scale_up || step.reading.is_warned())
     {
-        put(&mut text, format_args!(", but {}", partial(cause)));
+        put(&mut text, format_args!(", but {}", partial(&step.reading)));
     }
     if let Some(counts) = step.pods {
         text.push_str(&pods(counts, source(step)));
@@ -51,22 +51,22 @@ fn described(step: &MetricStep, queue: Option<&QueueLoad>, findings: &str, wants
 
 /// Returns the messages of a metric's findings or its remedy, each after a semicolon. Omits `CannotWake`, which
 /// `last_replica` reports.
-fn findings(decision: &Decision, step: &MetricStep) -> String {
-    if let Some(remedy) = remedy(decision, step) {
+fn findings(step: &MetricStep) -> String {
+    if let Some(remedy) = remedy(step) {
         return format!("; {remedy}");
     }
-    let findings = decision.findings(&step.metric);
+    let findings = step.findings();
     let findings = findings.filter(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
     findings.fold(String::new(), |text, finding| text + "; " + &causes::finding(finding))
 }
 
 /// Returns the remedy for a query that returns NaN or several series, unless a data check has found the cause.
-pub(super) fn remedy(decision: &Decision, step: &MetricStep) -> Option<&'static str> {
-    let is_explained = decision.findings(&step.metric).next().is_some();
+pub(super) fn remedy(step: &MetricStep) -> Option<&'static str> {
+    let is_explained = step.findings().next().is_some();
     if is_explained || step.blocks_since().is_none() || source(step) != Source::Query {
         return None;
     }
-    let is_queue = decision.queue_of(step).is_some();
+    let is_queue = step.queue.is_some();
     match step.reading {
         Reading::NotANumber { .. } if !is_queue => Some("if NaN means that there are no requests, set whenNaN: Zero"),
         Reading::TooMany { .. } if is_queue => Some("aggregate them with sum(...); for copies of one total, use max"),
@@ -80,13 +80,13 @@ pub(super) fn remedy(decision: &Decision, step: &MetricStep) -> Option<&'static 
 
 /// Describes a metric's reading and the findings of its data checks. Omits its target value.
 pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
-    let findings = findings(decision, step);
-    if let Some(load) = decision.queue_of(step) {
-        return described(step, Some(load), &findings, decision.wants_scale_up());
+    let findings = findings(step);
+    if step.queue.is_some() {
+        return described(step, &findings, decision.wants_scale_up());
     }
     match step.reading.value() {
         Some(value) if !findings.is_empty() && !step.reading.is_warned() => format!("{value}{findings}"),
-        _ if decision.findings(&step.metric).any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
+        _ if step.findings().any(|it| it.cause == Cause::Infinite) => format!("+Inf{findings}"),
         _ => reading_of(step) + &findings,
     }
 }
@@ -94,7 +94,7 @@ pub fn reading_in(decision: &Decision, step: &MetricStep) -> String {
 /// Describes the metrics that limit a scale-down because some pods have no data, or turned unready. Returns `None` if
 /// there are none.
 pub fn estimated(decision: &Decision) -> Option<String> {
-    let limits = |step: &&MetricStep| decision.findings(&step.metric).any(crate::Finding::limits_scaling);
+    let limits = |step: &&MetricStep| step.findings().any(crate::Finding::limits_scaling);
     let text = join(decision.metrics().filter(limits).map(|step| metric_of(decision, step)));
     (!text.is_empty()).then_some(text)
 }
@@ -105,14 +105,9 @@ pub fn metric_of(decision: &Decision, step: &MetricStep) -> String {
     let text = if decision.is_asleep() {
         metric_at_zero(decision, step)
     } else {
-        described(
-            step,
-            decision.queue_of(step),
-            &findings(decision, step),
-            decision.wants_scale_up(),
-        )
+        described(step, &findings(step), decision.wants_scale_up())
     };
-    join([text].into_iter().chain(planned::forecast_of(decision, &step.metric)))
+    join([text].into_iter().chain(planned::forecast_of(step)))
 }
 
 /// Describes all metrics of a decision, separated by semicolons.
@@ -154,7 +149,7 @@ pub fn unusable_metrics(decision: &Decision) -> Option<String> {
 fn unusable(decision: &Decision, step: &MetricStep) -> String {
     let pods = step.pods.map(|counts| pods(counts, source(step))).unwrap_or_default();
     let advice = match step.reading {
-        Reading::Missing { .. } if decision.findings(&step.metric).next().is_some() => "",
+        Reading::Missing { .. } if step.findings().next().is_some() => "",
         Reading::Missing { .. } => match source(step) {
             Source::Query => " (check its exporter, and the names and labels in its query)",
             Source::Resource | Source::Memory => {
@@ -170,9 +165,9 @@ fn unusable(decision: &Decision, step: &MetricStep) -> String {
     } else {
         ":"
     };
-    if decision.queue_of(step).is_some() {
+    if step.queue.is_some() {
         let name = QueuePart::Waiting.name();
-        let findings = findings(decision, step);
+        let findings = findings(step);
         return format!("{name}{colon} {}{findings}{advice}", reading_of(step));
     }
     format!(
@@ -302,8 +297,8 @@ pub fn amount(target: Target, amount: Quantity) -> String {
 /// Describes one metric of a target that is scaled to zero.
 fn metric_at_zero(decision: &Decision, step: &MetricStep) -> String {
     let name = &step.metric;
-    if let (Some(load), Some(proposal), Some(_)) = (decision.queue_of(step), step.proposal, step.reading.value()) {
-        let findings = findings(decision, step);
+    if let (Some(load), Some(proposal), Some(_)) = (&step.queue, step.proposal, step.reading.value()) {
+        let findings = findings(step);
         return match proposal.replicas {
             Replicas::ZERO => format!("{name}: {}{findings}", queue::asleep(load)),
             replicas => format!(
@@ -351,12 +346,14 @@ pub fn targets(decision: &Decision) -> String {
         return "<Paused>".to_owned();
     }
     let is_off = decision
-        .schedule()
+        .trail
+        .schedule
+        .as_ref()
         .is_some_and(|bound| bound.replicas == Replicas::ZERO);
     if is_off || decision.stays_asleep() && decision.merged().is_some() {
         return "<Asleep>".to_owned();
     }
-    let targets = decision.metrics().map(|step| match decision.queue_of(step) {
+    let targets = decision.metrics().map(|step| match &step.queue {
         Some(load) => queue::target(load),
         None => target(step),
     });

@@ -6,7 +6,7 @@ use jiff::tz::Offset;
 use super::{time, whole_seconds};
 use crate::forecast::{DAYS, Forecast};
 use crate::schedule::{BoundKind, ScheduledBound};
-use crate::{Decision, Quantity};
+use crate::{Decision, MetricStep, Quantity};
 
 /// Describes an active bound, such as "schedule office sets minReplicas 10 until 2026-11-22T18:00:00+01:00".
 pub fn schedule(bound: &ScheduledBound) -> String {
@@ -59,7 +59,7 @@ fn sets(bound: &ScheduledBound) -> String {
 /// Describes the scheduled bound that determines a decision's replica count, if there is one. For a maximum, adds how
 /// to override it.
 pub fn scheduled(decision: &Decision) -> Option<String> {
-    let bound = decision.schedule()?;
+    let bound = decision.trail.schedule.as_ref()?;
     let remedy = match bound.kind {
         BoundKind::Minimum => "",
         BoundKind::Maximum => {
@@ -93,7 +93,7 @@ pub fn forecast(forecast: &Forecast) -> String {
 }
 
 /// Describes the forecast of one metric and its recommendation, if the decision used one.
-pub(super) fn forecast_of(decision: &Decision, metric: &str) -> Option<String> {
-    let step = decision.forecast(metric)?;
-    Some(format!("{}, recommends {}", forecast(&step.forecast), step.replicas))
+pub(super) fn forecast_of(step: &MetricStep) -> Option<String> {
+    let (used, replicas) = step.forecast.zip(step.forecast_replicas)?;
+    Some(format!("{}, recommends {replicas}", forecast(&used)))
 }

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 
-use super::{span, time};
-use crate::{Failure, PartialCause, Reading};
+use super::{cause, span, time};
+use crate::{Failure, Measured, Reading};
 
 /// Describes a reading, without comparing it with the metric's target value.
 pub fn reading(reading: &Reading) -> String {
@@ -17,7 +17,7 @@ pub fn reading(reading: &Reading) -> String {
         Reading::NotANumber { .. } => "not a number".to_owned(),
         Reading::TooMany { series, pod: None } => format!("{series} series instead of one"),
         Reading::TooMany { series, pod: Some(pod) } => format!("{series} series for pod {pod} instead of one"),
-        Reading::Partial { value, cause } => format!("{value}, but {}", partial(cause)),
+        Reading::Partial { value, .. } => format!("{value}, but {}", partial(reading)),
         Reading::Failed(failure) => format!("cannot be read: {}", why_failed(failure)),
     }
 }
@@ -31,27 +31,21 @@ pub fn why_failed(failure: &Failure) -> String {
     }
 }
 
-pub(super) fn partial(cause: &PartialCause) -> String {
-    match cause {
-        PartialCause::Warning { .. } => "the source warns that the result is incomplete".to_owned(),
-        PartialCause::FewerSeries { now: 0, .. } => "a selector of the query has no recent sample".to_owned(),
-        PartialCause::FewerSeries { now, before } => {
-            format!("covers only part of the load ({now} series now, {before} one lookback ago)")
-        }
-        PartialCause::TargetsDown { down } => {
-            format!("covers only part of the load (scrape targets down that had its series: {down})")
-        }
-        PartialCause::YoungSeries { look_back } => {
-            let look_back = span(*look_back);
-            format!("reads low until Prometheus has {look_back} of its series (the query's range)")
-        }
-        PartialCause::UnknownFill { class } => {
-            let why = class.describe();
-            format!("may read low, because the check that its series fill the query's range failed ({why})")
-        }
-        PartialCause::FewerPods { covered, ready } => {
-            format!("covers only part of the load ({covered} of {ready} Ready pods have a series)")
-        }
+/// Says why a result is not Fresh. The cause that a data check has found is more specific than the reading.
+pub fn why_unusable(measured: &Measured) -> String {
+    let is_explained = measured.reading.is_warned() || matches!(measured.reading, Reading::Stale { .. });
+    match measured.loss() {
+        Some(loss) if !is_explained => cause(loss),
+        Some(_) | None => reading(&measured.reading),
+    }
+}
+
+/// Describes what a Partial reading lacks, as far as the reading itself shows it.
+pub(super) const fn partial(reading: &Reading) -> &'static str {
+    if reading.is_warned() {
+        "the source warns that the result is incomplete"
+    } else {
+        "covers only part of the load"
     }
 }
 

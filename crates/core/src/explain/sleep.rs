@@ -4,7 +4,7 @@ use super::metrics::metrics;
 use super::{cause, reason, time};
 use crate::decision::Asked;
 use crate::history::LastReplica;
-use crate::{Cause, Decision, Replicas};
+use crate::{Cause, Decision, MetricStep, Replicas};
 
 /// Returns the summary of a target that stays at zero replicas, or `None` for any other target.
 pub(super) fn summary(decision: &Decision) -> Option<String> {
@@ -41,7 +41,7 @@ pub(super) fn after_schedule(decision: &Decision) -> Option<String> {
     let has_other_cause = decision.merged().is_some_and(|(_, wanted)| wanted > Replicas::ZERO)
         || decision.floor().is_some()
         || decision.wakes_without_series()
-        || decision.schedule().is_some();
+        || decision.trail.schedule.is_some();
     (decision.is_asleep() && decision.change().is_some() && !has_other_cause)
         .then(|| "the schedule that switched the target off has ended".to_owned())
 }
@@ -66,9 +66,13 @@ pub fn last_replica(decision: &Decision) -> Option<String> {
             )
         }
         LastReplica::NothingWakes => {
-            let findings = decision.trail.findings.iter();
-            let mut findings = findings.filter(|finding| matches!(finding.cause, Cause::CannotWake { .. }));
-            match findings.find_map(|finding| Some((finding.metric.as_ref()?, cause(&finding.cause)))) {
+            let obstacle = |step: &MetricStep| {
+                let found = step
+                    .findings()
+                    .find(|it| matches!(it.cause, Cause::CannotWake { .. }))?;
+                Some((step.metric.clone(), cause(&found.cause)))
+            };
+            match decision.metrics().find_map(obstacle) {
                 Some((metric, why)) => format!("the last replica stays: metric {metric} shows no work, but {why}"),
                 None => "the last replica stays, because no metric could wake the target".to_owned(),
             }

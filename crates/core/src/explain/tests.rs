@@ -5,7 +5,6 @@ use super::*;
 use crate::decision::{Basis, Floor, MetricStep, Part, Proposal, Trail};
 use crate::per_pod::PodCounts;
 use crate::ratio::Ratio;
-use crate::reading::PartialCause;
 use crate::{
     Evidence, Failure, FailureClass, History, Quantity, Reading, Replicas, Rollout, Seconds, Target, TargetKind,
 };
@@ -25,10 +24,10 @@ fn fresh(value: i64) -> Reading {
     }
 }
 
-fn partial(value: i64, cause: PartialCause) -> Reading {
+fn partial(value: i64, warning: Option<Evidence>) -> Reading {
     Reading::Partial {
         value: Quantity::from_units(value),
-        cause,
+        warning,
     }
 }
 
@@ -41,12 +40,8 @@ fn step(reading: Reading, part: Part, proposal: Option<(i64, u32, Basis)>) -> Me
     });
     let target = Target::new("load", TargetKind::AverageValue, Quantity::from_units(100)).unwrap();
     MetricStep {
-        metric: "load".to_owned(),
-        reading,
-        target: Some(target),
         proposal,
-        pods: None,
-        part,
+        ..MetricStep::new("load".to_owned(), reading, Some(target), part)
     }
 }
 
@@ -140,8 +135,7 @@ fn summary_mentions_dry_run_and_paused_target() {
 
 #[test]
 fn summary_names_a_blocking_metric_once() {
-    let cause = PartialCause::FewerSeries { now: 1, before: 2 };
-    let half = step(partial(200, cause), BLOCKS, Some((33, 2, Basis::BelowTarget)));
+    let half = step(partial(200, None), BLOCKS, Some((33, 2, Basis::BelowTarget)));
     let blocked = |metric: &str| LimitCause::MetricNotFresh {
         metric: metric.to_owned(),
         reading: Reading::Missing { source_proven: false },

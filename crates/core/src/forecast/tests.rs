@@ -5,7 +5,7 @@ use rstest::rstest;
 
 use super::*;
 use crate::per_pod::WarmUp;
-use crate::{Evidence, PartialCause, Seconds, TargetKind, WhenMissing, WhenNan, explain};
+use crate::{Evidence, Seconds, TargetKind, WhenMissing, WhenNan, explain};
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 
@@ -226,7 +226,7 @@ fn r1_stale_reading_leaves_no_value_in_the_forecast() {
 fn r2_partial_reading_raises_the_forecast_but_lowers_it_only_after_15_minutes() {
     let partial = |value| Reading::Partial {
         value: Quantity::from_units(value),
-        cause: PartialCause::TargetsDown { down: 1 },
+        warning: None,
     };
     assert_eq!(after_readings(&[&[partial(900)]]), ["900"]);
     let low = [partial(300)];

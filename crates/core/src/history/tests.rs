@@ -141,6 +141,7 @@ fn changes_are_kept_long_enough_for_conflicts_lookbacks_and_cooldowns() {
         fallback: None,
         interval: Seconds::new(15),
         growth_settle: Seconds::new(60),
+        queue: None,
     };
     // Changes are kept for the longest of three times: the cooldown, the lookback plus the settling time (R8), and
     // three times the ten minutes of a conflict (R22).

@@ -94,7 +94,7 @@ fn cooldowns_and_stabilization_window_produce_the_expected_timeline() {
     let mut computed: Vec<Line> = Vec::new();
     for second in (0..=1_200).step_by(15) {
         let load = load_at(second);
-        row.observation.readings[0].reading = Reading::Fresh {
+        row.observation.metrics[0].reading = Reading::Fresh {
             value: Quantity::from_units(load),
             evidence: Evidence::Probed,
         };

@@ -26,7 +26,7 @@ impl Scenario {
 
     /// Sets the total of the only metric. `None` makes the metric unreadable.
     fn total(&mut self, units: Option<i64>) -> &mut Self {
-        self.row.observation.readings[0].reading = units.map_or_else(
+        self.row.observation.metrics[0].reading = units.map_or_else(
             || Reading::Failed(Failure::of(FailureClass::Unreachable)),
             |units| Reading::Fresh {
                 value: Quantity::from_units(units),

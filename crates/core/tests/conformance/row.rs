@@ -3,8 +3,8 @@
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{
     Bounds, Change, ChangeCause, Cooldown, Decision, Direction, Evidence, Failure, FailureClass, History, LimitCause,
-    MetricPolicy, MetricReading, Observation, Policy, Quantity, RatePolicy, Reading, Replicas, ScalingRules, Seconds,
-    Standing, Target, TargetKind, WhenMissing, WhenNan, decide, policy::GROWTH_SETTLE,
+    Measured, MetricPolicy, Observation, Policy, Quantity, RatePolicy, Reading, Replicas, ScalingRules, Seconds,
+    Target, TargetKind, WhenMissing, WhenNan, decide, policy::GROWTH_SETTLE,
 };
 use jiff::{SignedDuration, Timestamp};
 
@@ -111,15 +111,12 @@ impl Row {
                 fallback: None,
                 interval: Seconds::new(15),
                 growth_settle: GROWTH_SETTLE,
+                queue: None,
             },
             observation: Observation {
                 replicas,
                 ready: Some(replicas),
-                pods: None,
-                rollout: None,
-                readings: Vec::new(),
-                clock_skew: None,
-                standing: Standing::Acts,
+                ..Observation::default()
             },
             history,
         }
@@ -198,45 +195,43 @@ impl Row {
     }
 
     fn reading(mut self, kind: TargetKind, target: Quantity, reading: Reading) -> Self {
-        let name = self.add(kind, target, WarmUp::Sample);
-        self.observation.readings.push(MetricReading::one(name, reading));
+        self.add(kind, target, WarmUp::Sample);
+        self.observation.metrics.push(Measured::new(reading));
         self
     }
 
     /// Adds a per-pod metric, and sets the target's pods.
     pub(super) fn per_pod(mut self, metric: Metric, pods: Pods) -> Self {
-        let name = match metric {
+        match metric {
             Metric::Cpu(percent) => self.add(TargetKind::Utilization, Quantity::from_units(percent), CPU),
             Metric::Pods(millis) => {
                 let target = Quantity::from_millis(millis);
-                self.add(TargetKind::AverageValue, target, WarmUp::Sample)
+                self.add(TargetKind::AverageValue, target, WarmUp::Sample);
             }
-        };
+        }
         let total = pods.samples.values().map(|sample| sample.value.nanos()).sum();
-        self.observation.readings.push(MetricReading {
-            name,
-            reading: Reading::Fresh {
+        self.observation.metrics.push(Measured {
+            samples: Some(pods.samples),
+            ..Measured::new(Reading::Fresh {
                 value: Quantity::from_nanos(total),
                 evidence: Evidence::Probed,
-            },
-            pods: Some(pods.samples),
+            })
         });
         self.observation.pods = Some(pods.pods);
         self
     }
 
-    /// Adds a metric to the policy, and returns its name.
-    fn add(&mut self, kind: TargetKind, target: Quantity, warm_up: WarmUp) -> String {
+    /// Adds a metric to the policy.
+    fn add(&mut self, kind: TargetKind, target: Quantity, warm_up: WarmUp) {
         let name = format!("metric-{}", self.policy.metrics.len());
         self.policy.metrics.push(MetricPolicy {
             target: Some(Target::new(&name, kind, target).expect("the targets of the table are above zero")),
-            name: name.clone(),
+            name,
             when_missing: WhenMissing::Hold,
             when_nan: WhenNan::Hold,
             look_back: Seconds::new(60),
             warm_up,
         });
-        name
     }
 
     /// Records the operator's earlier changes, oldest first. Each is a replica difference and an age in milliseconds.

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use autoscaler_core::decision::Asked;
-use autoscaler_core::{Cause, Decision, LimitCause, explain};
+use autoscaler_core::{Decision, LimitCause, explain};
 use proptest::prelude::*;
 
 use super::generators::{any_inputs, any_past, any_policy, any_reading, cases};
@@ -35,8 +35,8 @@ proptest! {
         if let Some(next) = decision.next_change {
             prop_assert!(summary.contains(&explain::time(next)), "{next} in {summary}");
         }
-        if let Some(later) = decision.trail.findings.iter().find(|it| matches!(it.cause, Cause::LaterLimit(_))) {
-            prop_assert!(summary.contains(&explain::cause(&later.cause)), "{later:?} in {summary}");
+        if let Some(later) = &decision.trail.later_limit {
+            prop_assert!(summary.contains(&explain::limit(later)), "{later:?} in {summary}");
         } else if let Some(limit) = decision.limit() {
             let is_named = decision.limits().any(|limit| summary.contains(&explain::limit(limit)));
             prop_assert!(is_named || decision.trail.corrected.is_some() || winner_is_the_blocker(&decision), "{limit:?} in {summary}");

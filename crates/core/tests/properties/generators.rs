@@ -3,9 +3,9 @@
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::{
-    Bounds, Change, ChangeCause, Cooldown, Evidence, Failure, FailureClass, Fallback, History, MetricPolicy,
-    MetricReading, Observation, Policy, Quantity, RatePolicy, Reading, Replicas, Rollout, ScalingRules, Seconds,
-    SelectPolicy, Standing, Target, TargetKind, WhenMissing, WhenNan, decide, reading::PartialCause,
+    Bounds, Change, ChangeCause, Cooldown, Evidence, Failure, FailureClass, Fallback, History, Measured, MetricPolicy,
+    Observation, Policy, Quantity, RatePolicy, Reading, Replicas, Rollout, ScalingRules, Seconds, SelectPolicy,
+    Standing, Target, TargetKind, WhenMissing, WhenNan, decide,
 };
 use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
@@ -156,6 +156,7 @@ prop_compose! {
             fallback: fallback.map(|(after, floor)| Fallback { after, min_replicas: Replicas::new(floor.min(min + room)) }),
             interval: Seconds::new(15),
             growth_settle,
+            queue: None,
         }
     }
 }
@@ -214,26 +215,13 @@ pub(super) fn any_fresh() -> impl Strategy<Value = Reading> {
 /// Generates a reading that is not Fresh.
 pub(super) fn any_not_fresh() -> impl Strategy<Value = Reading> {
     let (age, limit) = (SignedDuration::from_secs(90), SignedDuration::from_secs(60));
-    let causes = [
-        PartialCause::Warning {
-            evidence: Evidence::Probed,
-        },
-        PartialCause::Warning {
-            evidence: Evidence::Unprobed,
-        },
-        PartialCause::FewerSeries { now: 1, before: 2 },
-        PartialCause::YoungSeries { look_back: limit },
-        PartialCause::FewerPods {
-            covered: 1,
-            ready: Replicas::new(2),
-        },
-    ];
+    let warnings = [Some(Evidence::Probed), Some(Evidence::Unprobed), None, None, None];
     prop_oneof![
         Just(Reading::Stale { age, limit }),
         any::<bool>().prop_map(|source_proven| Reading::Missing { source_proven }),
         any::<bool>().prop_map(|source_proven| Reading::NotANumber { source_proven }),
         Just(Reading::TooMany { series: 2, pod: None }),
-        (any_load(), select(causes.to_vec())).prop_map(|(value, cause)| Reading::Partial { value, cause }),
+        (any_load(), select(warnings.to_vec())).prop_map(|(value, warning)| Reading::Partial { value, warning }),
         Just(Reading::Failed(Failure::of(FailureClass::Timeout))),
     ]
 }
@@ -304,11 +292,11 @@ impl Inputs {
 
     /// Returns the observation of a target with the given replica count.
     pub(super) fn observe(&self, policy: &Policy, replicas: Replicas, now: Timestamp) -> Observation {
-        let to_reading = |(index, metric): (usize, &MetricPolicy)| MetricReading {
-            pods: (self.pods.as_ref())
+        let to_reading = |(index, metric): (usize, &MetricPolicy)| Measured {
+            samples: (self.pods.as_ref())
                 .filter(|_| is_per_pod(metric))
                 .map(|pods| pods.samples(index, metric.look_back, replicas, now)),
-            ..MetricReading::one(metric.name.as_str(), self.reading(index, metric))
+            ..Measured::new(self.reading(index, metric))
         };
         Observation {
             replicas,
@@ -317,9 +305,10 @@ impl Inputs {
                 .filter(|_| policy.metrics.iter().any(is_per_pod))
                 .map(|pods| pods.list(replicas, now)),
             rollout: self.rollout,
-            readings: policy.metrics.iter().enumerate().map(to_reading).collect(),
+            metrics: policy.metrics.iter().enumerate().map(to_reading).collect(),
             clock_skew: self.clock_skew,
             standing: self.standing,
+            ..Observation::default()
         }
     }
 

@@ -4,9 +4,8 @@
 //! it, and the other only at times. The other metrics are low, at their target value, flaky or dead, alike for both.
 
 use autoscaler_core::probe::without_ended;
-use autoscaler_core::reading::PartialCause;
 use autoscaler_core::{
-    Bounds, Cause, Failure, FailureClass, Finding, Policy, Quantity, Reading, Replicas, Rollout, Seconds, SelectPolicy,
+    Bounds, Cause, Failure, FailureClass, Policy, Quantity, Reading, Replicas, Rollout, Seconds, SelectPolicy,
     WhenMissing,
 };
 use proptest::prelude::*;
@@ -69,7 +68,7 @@ fn any_failure() -> impl Strategy<Value = Reading> {
         Reading::Failed(Failure::of(FailureClass::Timeout)),
         Reading::Partial {
             value: Quantity::ZERO,
-            cause: PartialCause::TargetsDown { down: 1 },
+            warning: None,
         },
     ])
 }
@@ -154,10 +153,9 @@ impl Overload {
             if self.is_partial
                 && let Some(value) = first.value()
             {
-                let cause = PartialCause::TargetsDown { down: 1 };
-                *first = Reading::Partial { value, cause };
+                *first = Reading::Partial { value, warning: None };
             }
-            simulator.details.findings.clear();
+            simulator.causes.clear();
             match self.wait {
                 _ if !self.waits.contains(number) => {}
                 Wait::Doubled => *first = without_ended(first.clone(), Quantity::ZERO, None),
@@ -166,10 +164,7 @@ impl Overload {
                         recent: None,
                         may_step: false,
                     };
-                    simulator
-                        .details
-                        .findings
-                        .push(Finding::new(&self.policy.metrics[0].name, cause));
+                    simulator.causes.push(cause);
                 }
             }
             inputs.rollout = self.rollouts.contains(number).then_some(Rollout::GenerationLags);

@@ -7,7 +7,7 @@
 
 use autoscaler_core::history::{Gap, Stored};
 use autoscaler_core::observation::allowed_skew;
-use autoscaler_core::{Change, ChangeCause, Continuity, Decision, Details, History, Policy, Replicas, decide_with};
+use autoscaler_core::{Cause, Change, ChangeCause, Continuity, Decision, History, Policy, Replicas, decide};
 use jiff::{SignedDuration, Timestamp};
 
 use super::generators::{Inputs, at};
@@ -91,8 +91,8 @@ impl Status {
 #[derive(Debug, Clone)]
 pub(super) struct Simulator {
     policy: Policy,
-    /// Further inputs of the operator. The reference does not get them.
-    pub(super) details: Details,
+    /// What the operator's data checks find in the first metric. The reference does not get them.
+    pub(super) causes: Vec<Cause>,
     now: Timestamp,
     replicas: Replicas,
     accepted: Option<Status>,
@@ -150,7 +150,7 @@ impl Simulator {
     pub(super) fn new(policy: Policy, replicas: u32) -> Self {
         Self {
             policy,
-            details: Details::default(),
+            causes: Vec::new(),
             now: at(0),
             replicas: Replicas::new(replicas),
             accepted: None,
@@ -178,7 +178,7 @@ impl Simulator {
             self.set(Replicas::new(foreign));
         }
         self.begin_term();
-        let seen = tick.inputs.observe(&self.policy, self.replicas, self.now);
+        let mut seen = tick.inputs.observe(&self.policy, self.replicas, self.now);
         let expected = self.reference.evaluate(&self.policy, &seen, self.now);
         if has_just_begun(&expected.decision) {
             // A fallback has ended. That leaves no trace in the replica count, so count it as two changes that cancel
@@ -193,7 +193,8 @@ impl Simulator {
         if crash == Some(Crash::BeforeEvaluation) {
             return None;
         }
-        let decision = decide_with(&self.policy, &seen, &self.details, &history, self.now);
+        seen.metrics[0].causes.clone_from(&self.causes);
+        let decision = decide(&self.policy, &seen, &history, self.now);
         if falls_back(&expected.decision) && !falls_back(&decision) {
             self.missed = self.missed.max(Missed::Fallback);
         }

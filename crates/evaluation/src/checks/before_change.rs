@@ -1,12 +1,12 @@
 //! Runs the data checks before a change (R1), and checks that a query could wake the target from zero (R25).
 
-use autoscaler_core::{Cause, Decision, Finding};
+use autoscaler_core::{Cause, Decision};
 use autoscaler_promql::PodNames;
 use futures::future::{join, join_all};
 
 use crate::host::{Host, Source};
 use crate::memory::Memory;
-use crate::results::{MetricResult, Results};
+use crate::results::Results;
 use crate::spec::CompiledSpec;
 
 /// Probes every query whose result has not been probed, and checks whether the target could wake.
@@ -14,33 +14,27 @@ pub(crate) async fn check(results: &mut Results<'_>, decision: &Decision, host: 
     let (spec, source) = (results.spec, &host.source());
     let mut probes = Vec::new();
     for (index, metric, reading) in results.queries() {
-        if reading.is_unprobed()
-            && let MetricResult::Query(measured, _) = &results.metrics[index]
-        {
+        if reading.is_unprobed() {
             let context = results.target.probe_context(metric, &decision.history);
-            let measured = measured.clone();
+            let measured = results.target.observation.metrics[index].clone();
             probes.push(async move { (index, source.probe(metric, measured, &context).await) });
         }
     }
-    let began = results.target.now;
     let names = results.target.name_pattern.clone();
     let answers = join(join_all(probes), probe_waking(source, spec, decision, names.as_ref()));
     let (all_checked, outcomes) = host.wait(&mut results.target, Box::pin(answers)).await?;
 
+    let mut own_queues = Vec::new();
+    for (index, checked) in all_checked {
+        if checked.sums_own_queues {
+            own_queues.push(spec.metrics[index].name().to_owned());
+        }
+        *results.of(index) = checked;
+    }
+    host.state().1.own_queues = own_queues;
     if let Some(outcomes) = outcomes {
         judge_waking(results, outcomes, host.state().1);
     }
-    let mut own_queues = Vec::new();
-    for (index, mut checked) in all_checked {
-        let name = spec.metrics[index].name();
-        let findings = checked.causes.drain(..).map(|cause| Finding::new(name, cause));
-        results.findings.of_checks.extend(findings);
-        if checked.sums_own_queues {
-            own_queues.push(name.to_owned());
-        }
-        results.metrics[index] = MetricResult::Query(checked, began);
-    }
-    host.state().1.own_queues = own_queues;
     Some(())
 }
 
@@ -83,16 +77,17 @@ fn judge_waking(results: &mut Results<'_>, outcomes: Vec<WakeOutcome>, memory: &
         would_wake |= outcome.is_ok();
         match outcome {
             Ok(Some(warning)) if !memory.queries_with_series.contains(&metric.digest()) => {
-                warnings.push(Finding::new(&metric.name, warning));
+                warnings.push((index, warning));
             }
             Ok(_) => {}
             Err(obstacle) => {
                 memory.unable_to_wake.push(metric.query.shared_text());
-                obstacles.push(Finding::new(&metric.name, obstacle));
+                obstacles.push((index, obstacle));
             }
         }
     }
-    results.details.would_wake = Some(would_wake);
-    let findings = if would_wake { warnings } else { obstacles };
-    results.findings.of_checks.extend(findings);
+    results.target.observation.would_wake = Some(would_wake);
+    for (index, cause) in if would_wake { warnings } else { obstacles } {
+        results.of(index).causes.push(cause);
+    }
 }

@@ -1,7 +1,7 @@
 //! Blocks a scale-down that a mistake in the spec would cause (R4, R45).
 
 use autoscaler_core::decision::Proposal;
-use autoscaler_core::{Cause, Decision, Finding, Replicas};
+use autoscaler_core::{Cause, Decision, Replicas};
 use futures::future::join_all;
 
 use crate::host::{Host, Source};
@@ -45,21 +45,19 @@ pub(crate) async fn check(results: &mut Results<'_>, tentative: &Tentative, host
 
     let has_causes = !causes.is_empty();
     for (index, cause) in causes {
-        let name = spec.metrics[index].name();
-        cause.hold(results.metrics[index].reading_mut(), decision.current);
+        let result = results.of(index);
         // The new cause says the same, and more.
-        let is_replaced = |it: &Finding| it.is_about(name) && (it.cause == Cause::DefaultResult || it.cause == cause);
-        results.findings.of_checks.retain(|finding| !is_replaced(finding));
-        results.findings.of_checks.push(Finding::new(name, cause));
+        result.causes.retain(|it| *it != Cause::DefaultResult && *it != cause);
+        result.hold(cause);
     }
     Some(has_causes)
 }
 
 /// Returns whether any query has ever had series, or a metrics API has a value.
 fn has_had_series(results: &Results<'_>, memory: &Memory) -> bool {
-    let mut metrics = results.spec.metrics.iter().zip(&results.metrics);
+    let mut metrics = results.metrics();
     !memory.queries_with_series.is_empty()
-        || metrics.any(|(metric, result)| metric.as_query().is_none() && result.reading().value().is_some())
+        || metrics.any(|(metric, result)| metric.as_query().is_none() && result.reading.value().is_some())
 }
 
 /// Finds the CPU metrics whose target value the pods cannot reach, if the `remaining` pods would be throttled.

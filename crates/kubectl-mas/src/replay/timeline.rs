@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use autoscaler_core::{Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Seconds};
+use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading, Seconds};
 use autoscaler_promql::mistakes::QueryMistake;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
@@ -237,7 +237,7 @@ pub(super) fn reading(sample: Sample, has_range: bool, is_absence_reliable: impl
         Sample::Number(value) => Reading::Fresh { value, evidence },
         Sample::Partial(value) => Reading::Partial {
             value,
-            cause: PartialCause::Warning { evidence },
+            warning: Some(evidence),
         },
         Sample::NotANumber => Reading::NotANumber {
             source_proven: is_absence_reliable(),

@@ -1,13 +1,13 @@
 //! Finds the target's pods, and how busy each is, for a decision (R34).
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use autoscaler_api::Mode;
+use autoscaler_core::per_pod::PodSamples;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
-use autoscaler_core::{Cause, Decision, History, Quantity, Reading, Replicas, explain};
+use autoscaler_core::{Decision, History, Reading, Replicas, explain};
 use autoscaler_evaluation::Evaluation;
 use autoscaler_evaluation::spec::BusyPodsSpec;
-use autoscaler_promql::Checked;
 
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::state::LastQuery;
@@ -25,7 +25,7 @@ type Pods = (RemovalInput, HashMap<String, OwnedPod>);
 #[derive(Default)]
 struct PodValues {
     /// The value of each pod that has a series, or `None` if the result is unusable.
-    values: Option<BTreeMap<String, Quantity>>,
+    values: Option<PodSamples>,
     /// The message for the status, if something is wrong.
     problem: Option<String>,
 }
@@ -52,7 +52,7 @@ pub(crate) async fn find_busy_pods(
     let (mut input, owned) = observe_pods(context, autoscaler, seen, target.observation.replicas).await;
     if let Some(values) = result.values {
         for pod in input.pods.iter_mut().flatten() {
-            pod.activity = Activity::new(values.get(&pod.name).copied(), pod.stage);
+            pod.activity = Activity::new(values.get(&pod.name).map(|it| it.value), pod.stage);
         }
     }
     input.max_wait = spec.max_wait;
@@ -124,16 +124,12 @@ async fn read_values(
         timeout: QueryDeadline::begin_short(context, seen.spec.interval),
     };
     let measured = evaluation.read_busy_pods(&spec.query, history, &queries).await;
-    if let [cause @ Cause::ShortRange { .. }] = measured.checked.causes.as_slice() {
-        return unusable(format!("the query of busyPods is unusable: {}", explain::cause(cause)));
-    }
-    let Checked { reading, amounts, .. } = measured.checked;
     if measured.is_infinite {
         return unusable("the query of busyPods returns +Inf for a pod".to_owned());
     }
-    let problem = match reading {
+    let problem = match measured.reading {
         Reading::Fresh { .. } => None,
-        Reading::Missing { .. } => (seen.target.ready != Some(Replicas::ZERO)).then(|| {
+        Reading::Missing { .. } if measured.loss().is_none() => (seen.target.ready != Some(Replicas::ZERO)).then(|| {
             let problem = "all Ready pods count as busy, because the query of busyPods has no series for any of them";
             match measured.other_pod {
                 Some(pod) => format!(
@@ -146,12 +142,12 @@ async fn read_values(
         _ => {
             return unusable(format!(
                 "the query of busyPods is unusable: {}",
-                explain::reading(&reading)
+                explain::why_unusable(&measured)
             ));
         }
     };
     PodValues {
-        values: Some(amounts),
+        values: measured.samples,
         problem,
     }
 }

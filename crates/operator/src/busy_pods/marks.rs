@@ -54,7 +54,7 @@ pub(crate) async fn remove_marks(context: &Context, autoscaler: &mut Autoscaler)
 
 async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided: &Decided, effect: &Effect) {
     let Decided { decision, seen, .. } = decided;
-    let (Some(busy_pods), Some(input)) = (&mut autoscaler.busy_pods, &decided.details.busy_pods) else {
+    let (Some(busy_pods), Some(input)) = (&mut autoscaler.busy_pods, &decided.observation.busy_pods) else {
         return;
     };
     busy_pods.update_wait(decision, &seen.spec.policy);

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use autoscaler_core::{Decision, Details, Fight, Reading};
+use autoscaler_core::{Decision, Measured, Observation};
 
 use super::seen::Seen;
 use crate::forecasts::Unavailable;
@@ -16,12 +16,12 @@ pub(crate) struct Decided {
     /// The same decision without rate limits, cooldowns and tolerance. Set only while a cluster is moving to a member
     /// count that was decided earlier (M20).
     pub free: Option<Box<Decision>>,
-    /// The fight with another writer that reverts the operator's changes, and its message (R22).
-    pub fight: Option<(Fight, String)>,
-    /// The schedules, forecasts, cap and pods that the decision has used.
-    pub details: Details,
-    /// The reading of the `maxReplicasFrom` query, if the spec has one.
-    pub cap_reading: Option<Reading>,
+    /// The message about the decision's fight with another writer, if it has one (R22).
+    pub fight: Option<String>,
+    /// What the decision has read.
+    pub observation: Observation,
+    /// The result of the `maxReplicasFrom` query, if the spec has one.
+    pub cap: Option<Measured>,
     /// The metrics that could have a forecast but have none, with the reason.
     pub missing_forecasts: Vec<(String, Unavailable)>,
     /// With `spec.busyPods`, the pods that the operator may mark.

@@ -1,11 +1,11 @@
 //! Answers the queries and probes of an evaluation, from Prometheus and the metrics APIs.
 
 use autoscaler_core::per_pod::{Pod, PodSamples};
-use autoscaler_core::{Cause, Failure, Quantity, Reading, TargetKind};
+use autoscaler_core::{Cause, Failure, Measured, Quantity, Reading, TargetKind};
 use autoscaler_evaluation::Source;
 use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
 use autoscaler_promql::checks::{KnownPods, Mean};
-use autoscaler_promql::{Checked, Measured, PodNames, ProbeContext};
+use autoscaler_promql::{PodNames, ProbeContext};
 use jiff::SignedDuration;
 
 use super::query_deadline::QueryDeadline;
@@ -36,8 +36,8 @@ impl Source for Queries<'_> {
         let pods = self.seen.known_pods().iter().map(|own| own.pod.name.as_str()).collect();
         let deadline = self.timeout.deadline;
         let mut measured = prometheus.measure(&metric.query, &pods, context, deadline).await;
-        measured.checked.reading = self.timeout.explain(measured.checked.reading);
-        self.timeout.explain_probes(&mut measured.checked.causes);
+        measured.reading = self.timeout.explain(measured.reading);
+        self.timeout.explain_probes(&mut measured.causes);
         measured
     }
 
@@ -64,7 +64,7 @@ impl Source for Queries<'_> {
         metrics_api::cpu_limit(resource, unit, self.seen.known_pods())
     }
 
-    async fn probe(&self, metric: &QueryMetric, measured: Checked, context: &ProbeContext) -> Checked {
+    async fn probe(&self, metric: &QueryMetric, measured: Measured, context: &ProbeContext) -> Measured {
         let Ok(prometheus) = self.seen.sources.client(&metric.source) else {
             return measured;
         };

@@ -60,21 +60,20 @@ impl Seen {
                 ready: self.target.ready,
                 pods: own.map(|pods| pods.iter().map(|own| own.pod.clone()).collect()),
                 rollout: self.rollout,
-                readings: Vec::new(),
+                startup: self.startup(),
+                has_old_replica_set: self.target.has_old_replica_set,
                 clock_skew: self.clock_skew,
                 standing: match self.mode {
                     Mode::Active => Standing::Acts,
                     Mode::DryRun | Mode::Paused => Standing::Reports,
                 },
+                ..Observation::default()
             },
             pods_error: self.pods.as_ref().err().map(ToString::to_string),
             namespace: self.namespace.clone(),
             serving_pods: name_pattern.as_ref().and_then(|_| self.active_replica_set()),
             name_pattern,
             readiness_loss: self.readiness_loss.clone(),
-            startup: self.startup(),
-            has_old_replica_set: self.target.has_old_replica_set,
-            leaver: None,
             has_member_goal: false,
         }
     }

@@ -72,7 +72,7 @@ pub(super) async fn evaluate(
         seen.target.replicas = Some(replicas);
     }
     seen.now = now;
-    let fight = match check_fight(outcome.fight, &seen, autoscaler) {
+    let fight = match check_fight(outcome.decision.trail.fight, &seen, autoscaler) {
         Ok(fight) => fight,
         Err(blocked) => return Some(Err(blocked)),
     };
@@ -80,21 +80,17 @@ pub(super) async fn evaluate(
         decision: outcome.decision,
         free: outcome.free,
         fight,
-        details: outcome.details,
-        cap_reading: outcome.cap_reading,
+        observation: outcome.observation,
+        cap: outcome.cap,
         missing_forecasts,
         owned_pods,
         seen,
     })))
 }
 
-/// Returns the fight with another writer that reverts the operator's changes, and a message that names that writer. With
+/// Returns the message about a fight, which names the writer that reverts the operator's changes. With
 /// `spec.membership`, such a writer blocks the decision instead (R22).
-fn check_fight(
-    fight: Option<Fight>,
-    seen: &Seen,
-    autoscaler: &mut Autoscaler,
-) -> Result<Option<(Fight, String)>, Blocked> {
+fn check_fight(fight: Option<Fight>, seen: &Seen, autoscaler: &mut Autoscaler) -> Result<Option<String>, Blocked> {
     let has_members = autoscaler.has_members();
     let memory = &mut autoscaler.memory;
     if has_members
@@ -108,7 +104,7 @@ fn check_fight(
     if fight.is_none() && memory.history.changes.contention(seen.now).is_none() {
         memory.reverter = None;
     }
-    Ok(fight.map(|fight| (fight, explain::fight(fight, memory.note_reverter(&seen.target)))))
+    Ok(fight.map(|fight| explain::fight(fight, memory.note_reverter(&seen.target))))
 }
 
 /// Starts the forecasts' range queries that are due, and collects those that have finished (R33).
@@ -158,7 +154,7 @@ impl<'a> Host for OperatorHost<'a> {
             target.now = now;
         }
         let (membership, name) = (&self.autoscaler.membership, &self.seen.reference.name);
-        target.leaver = membership
+        target.observation.leaver = membership
             .current
             .leaving()
             .map(|member| format!("{name}-{}", member.ordinal));

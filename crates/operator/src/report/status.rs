@@ -176,7 +176,7 @@ fn summary(decided: &Decided, memory: &Memory) -> Summary {
     };
     let CompiledSpec { flaws, notes, .. } = &decided.seen.spec;
     let zero = applied_zero(decided);
-    let fight = decided.fight.as_ref().map(|(_, message)| message);
+    let fight = decided.fight.as_ref();
     let other_writer = fight.or(zero.as_ref()).or(decided.seen.tool_ownership.as_ref());
     let mut queues = memory.evaluation.own_queues.iter();
     let copies = queues.find_map(|metric| explain::copies_of_a_queue(&decided.decision, metric));
@@ -201,10 +201,10 @@ fn metric(decided: &Decided, step: &MetricStep) -> MetricStatus {
     let Decided { decision, seen, .. } = decided;
     let (messages, since) = match step.part {
         Part::Counts => {
-            let mut findings = decision.findings(&step.metric);
+            let mut findings = step.findings();
             let findings = findings.find(|finding| !matches!(finding.cause, Cause::CannotWake { .. }));
             let estimated_since = decision.history.estimated_since.get(&step.metric);
-            let is_explained = findings.is_some() || decision.queue_of(step).is_some();
+            let is_explained = findings.is_some() || step.queue.is_some();
             (
                 is_explained.then(|| explain::metric_of(decision, step)),
                 estimated_since.copied().map(time),
@@ -221,11 +221,10 @@ fn metric(decided: &Decided, step: &MetricStep) -> MetricStatus {
     ];
     let messages: Vec<String> = messages.into_iter().chain(notes.into_iter().flatten()).collect();
     let reason = (!messages.is_empty()).then(|| clip(messages.join("; "), MAX_METRIC_REASON));
-    let forecast = decided.details.forecasts.get(&step.metric);
     MetricStatus {
         name: step.metric.clone(),
-        prediction: forecast.map(|forecast| forecast.total().to_string()),
-        prediction_error: forecast.map(|forecast| forecast.margin.to_string()),
+        prediction: step.forecast.map(|forecast| forecast.total().to_string()),
+        prediction_error: step.forecast.map(|forecast| forecast.margin.to_string()),
         proposal: step.proposal.map(|proposal| proposal.replicas.as_i32()),
         reading: step.reading.class().as_str().to_owned(),
         reason,

@@ -1,11 +1,11 @@
 //! Verifies that a missing result means no load (R4). This is needed because a workload whose scrapes fail looks just
 //! like an idle one.
 
-use autoscaler_core::{Cause, Quantity, Reading, WhenMissing};
+use autoscaler_core::{Cause, Measured, Quantity, Reading, WhenMissing};
 use futures::future::try_join_all;
 
 use super::selected::Selected;
-use super::{Checked, ProbeContext, Store, loss, ranges, understated};
+use super::{ProbeContext, Store, loss, ranges, understated};
 use crate::plan::QueryPlan;
 
 /// Verifies that a Missing or NaN reading may count as 0. An error gives the reason why it must not. `Ok(Some(_))`
@@ -54,9 +54,9 @@ pub(super) async fn check_constant<S: Store>(
     store: &S,
     plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
-    mut checked: Checked,
+    mut checked: Measured,
     context: &ProbeContext,
-) -> Checked {
+) -> Measured {
     let proof = match context.when_missing {
         Some(WhenMissing::Hold | WhenMissing::Ignore) => Err(Cause::DefaultResult),
         Some(WhenMissing::Zero) | None => match has_responded(store, plan) {
@@ -71,12 +71,12 @@ pub(super) async fn check_constant<S: Store>(
         Ok(()) => checked.causes.push(Cause::DefaultResult),
         // A new leader has not watched the source for a whole lookback yet. Only block scaling down: a Missing reading
         // could start the fallback.
-        Err(cause @ Cause::SourceUnproven { .. }) => checked.hold(cause, context),
+        Err(cause @ Cause::SourceUnproven { .. }) => checked.hold(cause),
         Err(cause) if is_missing => {
             checked.reading = Reading::Missing { source_proven: false };
             checked.causes.push(cause);
         }
-        Err(cause) => checked.hold(cause, context),
+        Err(cause) => checked.hold(cause),
     }
     checked
 }

@@ -2,37 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Evidence, Failure, Quantity, Reading};
+use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use tokio::time::Instant;
 
 use super::inspect::inspect;
 use super::probing::Probes;
 use super::ranges::check_rates;
-use super::{Checked, ProbeContext, after_query, before_change};
+use super::{ProbeContext, after_query, before_change};
 use crate::plan::PlannedQuery;
 use crate::prometheus::Prometheus;
 use crate::response::{OwnSeries, Value};
-
-/// The result of one metric at one evaluation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Measured {
-    /// The result. If it is missing and must not count as 0, this includes the reason.
-    pub checked: Checked,
-    /// Whether the result is +Inf, which the reading does not distinguish from NaN.
-    pub is_infinite: bool,
-    /// With `perPod`, if the result has series only for other pods: one of these, as `namespace/name`.
-    pub other_pod: Option<String>,
-}
-
-impl From<Reading> for Measured {
-    fn from(reading: Reading) -> Self {
-        Self {
-            checked: reading.into(),
-            is_infinite: false,
-            other_pod: None,
-        }
-    }
-}
 
 impl Prometheus {
     /// Reads a metric. If a missing result should count as 0, also verifies that it really means no load (R4). A
@@ -63,11 +42,11 @@ impl Prometheus {
             checked.causes.extend(context.unready_within(query.look_back()));
         }
         Measured {
-            checked: probes.with_warnings(checked),
             is_infinite,
             other_pod: own
                 .filter(|_| has_only_others)
                 .and_then(|own| response.first_pod(own.labels)),
+            ..probes.with_warnings(checked)
         }
     }
 
@@ -77,12 +56,12 @@ impl Prometheus {
     pub async fn probe(
         &self,
         query: &PlannedQuery,
-        measured: Checked,
+        measured: Measured,
         context: &ProbeContext,
         deadline: Instant,
-    ) -> Checked {
+    ) -> Measured {
         let Ok(plan) = query.plan() else { return measured };
-        let pods: Vec<String> = measured.amounts.keys().cloned().collect();
+        let pods: Vec<String> = measured.samples.iter().flatten().map(|(pod, _)| pod.clone()).collect();
         let pods = pods.iter().map(String::as_str).collect();
         let probes = Probes::new(self, query, context, own_series(context, &pods), deadline);
         let checked = Box::pin(before_change(&probes, plan, measured, context)).await;

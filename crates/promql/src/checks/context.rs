@@ -48,6 +48,8 @@ pub struct ProbeContext {
     pub workload: Workload,
     /// The replicas of the target that turned unready.
     pub readiness_loss: ReadinessLoss,
+    /// The start of the period that the query's result covers, if its samples are not late.
+    pub samples_since: Timestamp,
 }
 
 impl ProbeContext {
@@ -68,6 +70,7 @@ impl ProbeContext {
             serving_pods: None,
             workload: Workload::default(),
             readiness_loss: ReadinessLoss::default(),
+            samples_since: Timestamp::UNIX_EPOCH,
         }
     }
 

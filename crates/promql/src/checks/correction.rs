@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use autoscaler_core::probe::without_ended;
-use autoscaler_core::{Cause, Evidence, Failure, Quantity, Reading};
+use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
 use super::facts::Current;
 use super::selected::Selected;
-use super::{Checked, ProbeContext, Store};
+use super::{ProbeContext, Store};
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
 use crate::response::QueryResult;
 
@@ -19,8 +19,7 @@ pub(super) async fn for_delay<S: Store>(
     store: &S,
     plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
-    checked: &mut Checked,
-    context: &ProbeContext,
+    checked: &mut Measured,
 ) -> Option<Quantity> {
     let latest = selectors.iter().max_by_key(|selected| selected.delay);
     let latest = latest.filter(|selected| !selected.delay.is_zero())?;
@@ -34,13 +33,13 @@ pub(super) async fn for_delay<S: Store>(
     let corrected = match store.corrected(&correction).await {
         Ok(corrected) => corrected,
         Err(failure) => {
-            checked.hold(Cause::ProbeFailed(failure), context);
+            checked.hold(Cause::ProbeFailed(failure));
             return None;
         }
     };
     let Some(at_newest) = number(&corrected) else {
         let range = latest.leaf.look_back;
-        checked.hold(Cause::RangeNotFull { selector, range }, context);
+        checked.hold(Cause::RangeNotFull { selector, range });
         return None;
     };
     let (Reading::Fresh { value, .. } | Reading::Partial { value, .. }) = &mut checked.reading else {
@@ -48,10 +47,10 @@ pub(super) async fn for_delay<S: Store>(
     };
     let may_lower = plan.has_inverse && corrected.reading.value().is_some();
     for (pod, amount) in corrected.amounts {
-        if let Some(own) = checked.amounts.get_mut(&pod)
-            && (may_lower || amount > *own)
+        if let Some(own) = checked.samples.as_mut().and_then(|all| all.get_mut(&pod))
+            && (may_lower || amount > own.value)
         {
-            *own = amount;
+            own.value = amount;
         }
     }
     if (may_lower || at_newest > *value) && differ(at_newest, *value) {
@@ -69,8 +68,7 @@ pub(super) async fn for_delay<S: Store>(
 pub(super) async fn for_unequal_delays<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
-    checked: &mut Checked,
-    context: &ProbeContext,
+    checked: &mut Measured,
 ) {
     let lateness = |selected: &Selected<'_, S::Scope>| selected.lateness().unwrap_or_default();
     let Some(latest) = selectors.iter().max_by_key(|selected| lateness(selected)) else {
@@ -93,14 +91,16 @@ pub(super) async fn for_unequal_delays<S: Store>(
     };
     let corrected = match store.corrected(&correction).await {
         Ok(corrected) => corrected,
-        Err(failure) => return checked.hold(Cause::ProbeFailed(failure), context),
+        Err(failure) => return checked.hold(Cause::ProbeFailed(failure)),
     };
     let (Some(result), Some(aligned)) = (checked.reading.value(), corrected.reading.value()) else {
         return;
     };
     // A `perPod` reading cannot hold two values for a pod, so the aligned value replaces the newest.
     for (pod, amount) in corrected.amounts {
-        checked.amounts.entry(pod).and_modify(|own| *own = amount);
+        if let Some(own) = checked.samples.as_mut().and_then(|all| all.get_mut(&pod)) {
+            own.value = amount;
+        }
     }
     if differ(result, aligned) {
         let least = checked.reading.value_for_scale_up().unwrap_or(result).min(aligned);
@@ -127,7 +127,7 @@ pub(super) async fn for_unequal_delays<S: Store>(
 pub(super) async fn for_double_count<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
-    checked: &mut Checked,
+    checked: &mut Measured,
     at_newest: Option<Quantity>,
     context: &ProbeContext,
 ) {
@@ -272,7 +272,7 @@ fn number(result: &QueryResult) -> Option<Quantity> {
 }
 
 /// Returns the value of a corrected result, or reports its failure unless an earlier probe has failed too.
-fn number_or_report(result: Result<QueryResult, Failure>, checked: &mut Checked) -> Option<Quantity> {
+fn number_or_report(result: Result<QueryResult, Failure>, checked: &mut Measured) -> Option<Quantity> {
     let failure = match result {
         Ok(result) => return number(&result),
         Err(failure) => failure,

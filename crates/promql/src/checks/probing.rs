@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use autoscaler_core::{Evidence, Failure, FailureClass, Reading, Replicas};
+use autoscaler_core::{Evidence, Failure, FailureClass, Measured, Reading, Replicas};
 use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::Instant;
@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 use super::jobs::{current_jobs_text, job_names, other_jobs_text};
 use super::probe::{Jobs, Namesakes, OwnPods, Probe, Row, Rows, per_pod_matchers, short_list_matcher};
-use super::{Checked, HISTORY, KnownPods, ProbeContext, Store, Supplier};
+use super::{HISTORY, KnownPods, ProbeContext, Store, Supplier};
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
 use crate::prometheus::Prometheus;
@@ -70,7 +70,7 @@ impl<'a> Probes<'a> {
 
     /// Marks the reading as incomplete if the response to any probe had a warning, because an incomplete probe cannot
     /// show that the data is complete (R3).
-    pub(super) fn with_warnings(&self, mut checked: Checked) -> Checked {
+    pub(super) fn with_warnings(&self, mut checked: Measured) -> Measured {
         if self.is_warned.load(Ordering::Relaxed) {
             if let Reading::Missing { source_proven } | Reading::NotANumber { source_proven } = &mut checked.reading {
                 *source_proven = false;

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Failure};
+use autoscaler_core::{Cause, Failure, Measured};
 use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{Checked, KnownPods, NEW_FOR, ProbeContext, Store, Supplier, loss};
+use super::{KnownPods, NEW_FOR, ProbeContext, Store, Supplier, loss};
 use crate::plan::LOOKBACK_DELTA;
 
 /// How long a recovered replica counts for a selector without a range. That reads only the newest sample, so the pod
@@ -18,7 +18,7 @@ const GAUGE_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
 pub(super) async fn find<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
-    checked: &Checked,
+    checked: &Measured,
     is_total: bool,
     context: &ProbeContext,
 ) -> Result<Vec<Cause>, Failure> {
@@ -31,7 +31,8 @@ pub(super) async fn find<S: Store>(
             causes.extend(new_pods(store, selected).await?);
         }
         let with_data = selected.pods_with_data();
-        let fading = checked.amounts.keys().filter(|pod| !with_data.contains(pod.as_str()));
+        let sampled = checked.samples.iter().flat_map(|all| all.keys());
+        let fading = sampled.filter(|pod| !with_data.contains(pod.as_str()));
         let pods: BTreeSet<String> = fading.cloned().collect();
         // A series may also end while its pod is scraped, and its rate then falls rightly.
         if !pods.is_empty()

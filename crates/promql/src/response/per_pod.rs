@@ -173,7 +173,6 @@ fn not_per_pod(labels: &PodLabels, what: &str) -> Reading {
 
 #[cfg(test)]
 mod tests {
-    use autoscaler_core::PartialCause;
 
     use super::super::parse;
     use super::*;
@@ -279,9 +278,7 @@ mod tests {
             found.reading,
             Reading::Partial {
                 value,
-                cause: PartialCause::Warning {
-                    evidence: Evidence::Unprobed
-                }
+                warning: Some(Evidence::Unprobed)
             }
         );
         assert_eq!(found.amounts, amounts(&[("web-0", 3)]));

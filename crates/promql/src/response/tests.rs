@@ -1,4 +1,3 @@
-use autoscaler_core::PartialCause;
 use proptest::prelude::*;
 
 use super::*;
@@ -85,9 +84,7 @@ fn r3_a_warning_makes_the_reading_partial() {
         reading(&body),
         Reading::Partial {
             value,
-            cause: PartialCause::Warning {
-                evidence: Evidence::Unprobed
-            }
+            warning: Some(Evidence::Unprobed)
         }
     );
 }
@@ -112,11 +109,9 @@ fn r3_warning_is_detected_even_if_the_response_also_has_an_info_annotation() {
 #[test]
 fn r3_is_partial_flag_makes_the_reading_partial() {
     let partial = |is: &str| vector(SEVEN).replace(r#""status""#, &format!(r#""isPartial":{is},"status""#));
-    let cause = PartialCause::Warning {
-        evidence: Evidence::Unprobed,
-    };
+    let warning = Some(Evidence::Unprobed);
     let value = Quantity::from_units(7);
-    assert_eq!(reading(&partial("true")), Reading::Partial { value, cause });
+    assert_eq!(reading(&partial("true")), Reading::Partial { value, warning });
     assert_eq!(reading(&partial("false")), fresh(7));
     assert_eq!(reading(&partial("null")), fresh(7));
 }

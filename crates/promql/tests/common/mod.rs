@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::Replicas;
-use autoscaler_promql::{Checked, PlannedQuery, PodNames, ProbeContext, Prometheus, Workload};
+use autoscaler_core::{Measured, Replicas};
+use autoscaler_promql::{PlannedQuery, PodNames, ProbeContext, Prometheus, Workload};
 use autoscaler_testkit::wait::DEADLINE;
 use jiff::SignedDuration;
 use tokio::time::Instant;
@@ -31,9 +31,9 @@ pub(crate) fn context(name: &str, replicas: u32) -> ProbeContext {
 }
 
 /// Reads a query and probes its result, as the operator does before a change.
-pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: &ProbeContext) -> Checked {
+pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: &ProbeContext) -> Measured {
     let pods = BTreeSet::from(["web-0", "web-1"]);
-    let measured = client.measure(query, &pods, context, deadline()).await.checked;
+    let measured = client.measure(query, &pods, context, deadline()).await;
     if !measured.reading.is_unprobed() {
         return measured;
     }
@@ -41,7 +41,7 @@ pub(crate) async fn checked(client: &Prometheus, query: &PlannedQuery, context: 
 }
 
 /// Returns the reading's state and the kinds of its causes, without the numbers that depend on the clock.
-pub(crate) fn outcome(checked: &Checked) -> String {
+pub(crate) fn outcome(checked: &Measured) -> String {
     let causes = checked.causes.iter();
     causes.fold(checked.reading.class().as_str().to_owned(), |text, cause| {
         let kind: String = format!("{cause:?}")

@@ -12,8 +12,8 @@ mod unready;
 
 use std::time::Duration;
 
-use autoscaler_core::{Cause, Evidence, History, Reading, Replicas, Seconds, WhenMissing, WhenNan};
-use autoscaler_promql::{Checked, PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_core::{Cause, Evidence, History, Measured, Reading, Replicas, Seconds, WhenMissing, WhenNan};
+use autoscaler_promql::{PlannedQuery, PodLabels, PodNames, ProbeContext, Prometheus, SourceConfig};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use jiff::Timestamp;
@@ -85,7 +85,7 @@ struct Source {
 }
 
 impl Source {
-    async fn check(&self, query: &str, context: &ProbeContext) -> Checked {
+    async fn check(&self, query: &str, context: &ProbeContext) -> Measured {
         checked(&self.client, &PlannedQuery::new(query, None), context).await
     }
 
@@ -99,7 +99,7 @@ impl Source {
 
     /// Reads a query with a lookback of zero. A missing result can then count as 0 after the first response, without
     /// waiting.
-    async fn absent(&self, query: &str, context: &ProbeContext) -> Checked {
+    async fn absent(&self, query: &str, context: &ProbeContext) -> Measured {
         checked(&self.client, &PlannedQuery::new(query, Some(Seconds::ZERO)), context).await
     }
 }
@@ -110,7 +110,7 @@ fn two_pods() -> Store {
         .pod("web-1", (LONG_AGO, NOW))
 }
 
-fn is_about(checked: &Checked, expected: f64) -> bool {
+fn is_about(checked: &Measured, expected: f64) -> bool {
     let value = checked.reading.value().unwrap().as_f64();
     (value / expected - 1.0).abs() < 0.05
 }

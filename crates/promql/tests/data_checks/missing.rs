@@ -74,7 +74,7 @@ async fn r4_nan_can_count_as_zero_without_up_series_but_missing_or_infinite_resu
         let (query, pods) = (PlannedQuery::new("1 / sum(idle)", Some(Seconds::ZERO)), [].into());
         let measured = source.client.measure(&query, &pods, &context, deadline()).await;
         assert!(measured.is_infinite);
-        assert_eq!(measured.checked.reading, Reading::NotANumber { source_proven: false });
+        assert_eq!(measured.reading, Reading::NotANumber { source_proven: false });
     }
 }
 

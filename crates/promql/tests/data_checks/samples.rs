@@ -65,7 +65,9 @@ async fn r2_query_is_evaluated_at_the_newest_sample_if_samples_are_late() {
     };
     let pods = source.check("rate(requests[5m])", &per_pod).await;
     assert!(
-        pods.amounts.len() == 2 && pods.amounts.values().all(|it| it.as_f64() > 95.0),
+        pods.samples
+            .as_ref()
+            .is_some_and(|all| all.len() == 2 && all.values().all(|it| it.value.as_f64() > 95.0)),
         "{pods:?}"
     );
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Evidence, Failure, FailureClass, PartialCause, Quantity, Reading, Seconds, WhenMissing};
-use autoscaler_promql::{Checked, PlannedQuery, ProbeContext, Prometheus, SourceConfig};
+use autoscaler_core::{Cause, Evidence, Failure, FailureClass, Measured, Quantity, Reading, Seconds, WhenMissing};
+use autoscaler_promql::{PlannedQuery, ProbeContext, Prometheus, SourceConfig};
 use jiff::SignedDuration;
 
 use crate::fake::{Fake, number, respond, rows, vector};
@@ -23,14 +23,12 @@ async fn probed(probe: String) -> Fake {
     .await
 }
 
-async fn checked(server: &Fake, text: &str, context: &ProbeContext) -> Checked {
+async fn checked(server: &Fake, text: &str, context: &ProbeContext) -> Measured {
     let prometheus = client(SourceConfig::new(server.url()));
     let measured = prometheus
         .measure(&query(text), &BTreeSet::new(), context, long_deadline())
         .await;
-    prometheus
-        .probe(&query(text), measured.checked, context, long_deadline())
-        .await
+    prometheus.probe(&query(text), measured, context, long_deadline()).await
 }
 
 async fn read_and_probe(server: &Fake, text: &str) -> Reading {
@@ -77,9 +75,7 @@ async fn r3_a_probe_with_a_warning_makes_a_reading_partial() {
         read_and_probe(&server, "sum(a)").await,
         Reading::Partial {
             value,
-            cause: PartialCause::Warning {
-                evidence: Evidence::Probed
-            }
+            warning: Some(Evidence::Probed)
         }
     );
 }
@@ -87,7 +83,7 @@ async fn r3_a_probe_with_a_warning_makes_a_reading_partial() {
 #[tokio::test]
 async fn r1_failed_probe_keeps_the_value_but_allows_only_scale_up() {
     let server = probed("<html>".to_owned()).await;
-    let Checked { reading, causes, .. } = checked(&server, "sum(a)", &context()).await;
+    let Measured { reading, causes, .. } = checked(&server, "sum(a)", &context()).await;
     assert!(
         matches!(reading, Reading::Partial { value, .. } if value == Quantity::from_units(42)),
         "{reading:?}"
@@ -111,12 +107,11 @@ async fn r2_failed_range_probe_makes_the_reading_partial() {
         }
     })
     .await;
-    let class = FailureClass::Execution;
     assert_eq!(
         read_and_probe(&server, "sum(rate(a[1m]))").await,
         Reading::Partial {
             value: Quantity::from_units(42),
-            cause: PartialCause::UnknownFill { class }
+            warning: None
         }
     );
     assert_eq!(server.seen().len(), 5);
@@ -175,7 +170,6 @@ async fn proving(prometheus: &Prometheus, text: &str, look_back: u32) -> Reading
     prometheus
         .measure(&query, &BTreeSet::new(), &context, long_deadline())
         .await
-        .checked
         .reading
 }
 

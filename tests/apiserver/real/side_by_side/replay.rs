@@ -6,8 +6,8 @@
 
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::{
-    Change, ChangeCause, Details, Evidence, Failure, FailureClass, History, Inputs, MetricReading, Observation,
-    PartialCause, Policy, Quantity, Reading, Replicas, Standing, Startup,
+    Change, ChangeCause, Evidence, Failure, FailureClass, History, Measured, Observation, Policy, Quantity, Reading,
+    Replicas, Startup, decide,
 };
 use jiff::{SignedDuration, Timestamp};
 
@@ -39,20 +39,17 @@ impl<'a> Replay<'a> {
 
     /// Returns the core's decision, and then records the change that the HPA made.
     pub(crate) fn decide(&mut self, evaluation: &Evaluation, pods: &Pods) -> u32 {
+        // No pod of a case turns unready.
+        let started = Replicas::new(pods.ready.min(evaluation.spec));
         let observation = Observation {
+            startup: Some(Startup::new(started, SignedDuration::ZERO, true)),
             replicas: Replicas::new(evaluation.spec),
             ready: Some(Replicas::new(pods.ready)),
             pods: (self.case.kind == Kind::Pods).then(|| self.pods(pods, evaluation.at)),
-            rollout: None,
-            readings: self.readings(evaluation),
-            clock_skew: None,
-            standing: Standing::Acts,
+            metrics: self.readings(evaluation),
+            ..Observation::default()
         };
-        let mut inputs = Inputs::new(self.policy, &observation, &self.history, evaluation.at);
-        // No pod of a case turns unready.
-        let started = Replicas::new(pods.ready.min(evaluation.spec));
-        inputs.startup = Some(Startup::new(started, SignedDuration::ZERO, true));
-        let decision = inputs.decide(&mut Details::default(), |_, _| None);
+        let decision = decide(self.policy, &observation, &self.history, evaluation.at);
         assert!(!decision.needs_probe, "the readings of a replay are probed");
         self.history = decision.history;
         if let Some(at) = evaluation.changed {
@@ -67,12 +64,10 @@ impl<'a> Replay<'a> {
         decision.desired.get()
     }
 
-    fn readings(&self, evaluation: &Evaluation) -> Vec<MetricReading> {
-        let metrics = self.policy.metrics.iter().zip(&evaluation.samples);
-        let readings = metrics.map(|(metric, sample)| MetricReading {
-            name: metric.name.clone(),
-            reading: reading(*sample),
-            pods: (self.case.kind == Kind::Pods && sample.number().is_some()).then(|| self.samples(evaluation)),
+    fn readings(&self, evaluation: &Evaluation) -> Vec<Measured> {
+        let readings = evaluation.samples.iter().map(|sample| Measured {
+            samples: (self.case.kind == Kind::Pods && sample.number().is_some()).then(|| self.samples(evaluation)),
+            ..reading(*sample).into()
         });
         readings.collect()
     }
@@ -130,7 +125,7 @@ fn reading(sample: Sample) -> Reading {
         },
         Sample::Partial(load) => Reading::Partial {
             value: amount(load),
-            cause: PartialCause::FewerSeries { now: 1, before: 2 },
+            warning: None,
         },
         Sample::Empty => Reading::Missing { source_proven: false },
         Sample::Error => Reading::Failed(Failure::of(FailureClass::Unavailable)),

@@ -6,7 +6,7 @@ use crate::removal::{Activity, Candidate, RemovalInput, RemovalOrder, Stage};
 use crate::*;
 
 /// Adds pods of which the first `busy` are busy. The wait began at second `since`, and lasts for ten minutes.
-fn with_pods(order: RemovalOrder, (busy, all): (u32, u32), since: i64, details: Details) -> Details {
+fn with_pods(order: RemovalOrder, (busy, all): (u32, u32), since: i64, facts: Observation) -> Observation {
     let pod = |index: u32| Candidate {
         name: format!("worker-{index}"),
         activity: Activity::new(Some(Quantity::from_units((index < busy).into())), Stage::default()),
@@ -21,11 +21,11 @@ fn with_pods(order: RemovalOrder, (busy, all): (u32, u32), since: i64, details: 
         waiting_since: Some(at(since)),
         ..RemovalInput::default()
     });
-    Details { busy_pods, ..details }
+    Observation { busy_pods, ..facts }
 }
 
-fn stateful(busy: u32, all: u32, since: i64) -> Details {
-    with_pods(RemovalOrder::Ordinal, (busy, all), since, Details::default())
+fn stateful(busy: u32, all: u32, since: i64) -> Observation {
+    with_pods(RemovalOrder::Ordinal, (busy, all), since, plain())
 }
 
 #[test]
@@ -56,19 +56,19 @@ fn r34_scale_down_counts_as_wanted_while_another_limit_delays_it() {
 
 #[test]
 fn r34_summary_names_the_busy_pods_and_the_end_of_the_wait() {
-    let of = |order, busy, since| with_pods(order, (busy, 8), since, Details::default());
-    let summary = |details| explain::summary(&once(&policy(), 8, fresh("200"), &details));
+    let of = |order, busy, since| with_pods(order, (busy, 8), since, plain());
+    let summary = |facts| explain::summary(&once(&policy(), 8, fresh("200"), &facts));
+    let marks = of(RemovalOrder::DeletionCost, 5, 0);
     let dry_run = Observation {
         standing: Standing::Reports,
-        ..observe(8, fresh("200"))
+        ..marks.clone()
     };
-    let marks = of(RemovalOrder::DeletionCost, 5, 0);
     let overdue = once(&policy(), 8, fresh("200"), &stateful(4, 8, -600));
     let lines = [
         summary(stateful(8, 8, 0)),
         summary(stateful(3, 8, 0)),
         summary(of(RemovalOrder::Unknown, 1, 0)),
-        explain::dry_run(&decide_with(&policy(), &dry_run, &marks, &settled(8), at(0))),
+        explain::dry_run(&once(&policy(), 8, fresh("200"), &dry_run)),
         summary(marks),
         explain::busy_pods_removed(&overdue.trail.removal.unwrap()).unwrap(),
     ];

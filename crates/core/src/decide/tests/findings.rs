@@ -4,12 +4,11 @@ use super::fixtures::*;
 use crate::history::LastReplica;
 use crate::*;
 
-fn unscraped(count: u32) -> Details {
+fn unscraped(count: u32) -> Observation {
     let (selector, count) = ("load".to_owned(), Replicas::new(count));
-    Details {
-        findings: vec![Finding::new("load", Cause::UnscrapedPods { selector, count })],
+    Observation {
         would_wake: Some(true),
-        ..Details::default()
+        ..found([Cause::UnscrapedPods { selector, count }])
     }
 }
 
@@ -30,10 +29,9 @@ fn idle_since(seconds: i64) -> History {
 #[test]
 fn r2_estimate_for_unscraped_pods_limits_a_scale_down_but_never_scales_up() {
     for (load, missing, expected) in [("200", 1, 3), ("200", 9, 6), ("0", 2, 2), ("900", 2, 9)] {
-        let decision = decide_with(
+        let decision = decide(
             &policy(),
-            &observe(6, fresh(load)),
-            &unscraped(missing),
+            &observe_with(6, fresh(load), &unscraped(missing)),
             &settled(6),
             at(0),
         );
@@ -46,10 +44,9 @@ fn r14_estimate_for_unscraped_pods_enters_the_stabilization_window_after_two_min
     let after_a_loss_of = |length: i64| {
         let mut history = settled(6);
         for second in (0..=length).step_by(15) {
-            let decision = decide_with(
+            let decision = decide(
                 &windowed(),
-                &observe(6, fresh("200")),
-                &unscraped(2),
+                &observe_with(6, fresh("200"), &unscraped(2)),
                 &history,
                 at(second),
             );
@@ -72,15 +69,13 @@ fn first_scale_down(lacking: impl Fn(i64) -> Option<&'static str>) -> (i64, u32)
     for second in (0..900).step_by(15) {
         let reading = fresh(if second == 0 { "600" } else { "200" });
         let mut observation = observe(6, reading.clone());
-        observation.readings.push(MetricReading::one("other", reading));
-        let mut details = Details::default();
+        observation.metrics.push(Measured::new(reading));
         if second > 0
             && let Some(name) = lacking(second)
         {
-            details = unscraped(1);
-            details.findings[0].metric = Some(name.to_owned());
+            observation.metrics[usize::from(name == "other")].causes = unscraped(1).metrics.remove(0).causes;
         }
-        let decision = decide_with(&policy, &observation, &details, &history, at(second));
+        let decision = decide(&policy, &observation, &history, at(second));
         if decision.change().is_some() {
             return (second, decision.desired.get());
         }
@@ -102,10 +97,17 @@ fn r14_estimates_of_two_metrics_in_turn_extend_a_recommendation_by_two_minutes_a
 
 #[test]
 fn r25_unscraped_pod_prevents_scaling_to_zero() {
-    let desired =
-        |details| decide_with(&sleeping(), &observe(1, fresh("0")), &details, &idle_since(-300), at(0)).desired;
-    let complete = Details {
-        findings: Vec::new(),
+    let desired = |facts| {
+        decide(
+            &sleeping(),
+            &observe_with(1, fresh("0"), &facts),
+            &idle_since(-300),
+            at(0),
+        )
+        .desired
+    };
+    let complete = Observation {
+        metrics: plain().metrics,
         ..unscraped(1)
     };
     assert_eq!((desired(unscraped(1)).get(), desired(complete).get()), (1, 0));
@@ -124,57 +126,55 @@ fn r25_idle_timer_starts_only_after_a_probe_if_the_previous_reading_was_not_fres
 fn r2_probes_continue_while_samples_are_late() {
     let (selector, age) = ("load".to_owned(), jiff::SignedDuration::from_secs(90));
     let result = Some(Quantity::ZERO);
-    let late = Details {
-        findings: vec![Finding::new("load", Cause::LateSamples { selector, age, result })],
-        ..Details::default()
-    };
-    let needs_probe_after = |details: &Details, history: &History| {
-        let history = decide_with(&policy(), &observe(1, fresh("0")), details, history, at(0)).history;
+    let late = found([Cause::LateSamples { selector, age, result }]);
+    let needs_probe_after = |facts: &Observation, history: &History| {
+        let history = decide(&policy(), &observe_with(1, fresh("0"), facts), history, at(0)).history;
         let next = decide(&policy(), &observe(1, unprobed("0")), &history, at(15));
         (next.needs_probe, history)
     };
     let (while_late, history) = needs_probe_after(&late, &settled(1));
-    let (afterwards, _) = needs_probe_after(&Details::default(), &history);
+    let (afterwards, _) = needs_probe_after(&plain(), &history);
     assert_eq!((while_late, afterwards), (true, false));
 }
 
 #[test]
 fn r4_zero_that_may_be_a_query_constant_is_probed_only_while_the_idle_timer_runs() {
-    let needs_probe = |policy: &Policy, with_constant: &[&str]| {
-        let details = Details {
-            with_constant: with_constant.iter().map(|&name| name.to_owned()).collect(),
-            ..Details::default()
-        };
-        decide_with(policy, &observe(1, unprobed("0")), &details, &settled(1), at(0)).needs_probe
+    let needs_probe = |policy: &Policy, has_constant| {
+        let mut facts = plain();
+        facts.metrics[0].has_constant = has_constant;
+        decide(policy, &observe_with(1, unprobed("0"), &facts), &settled(1), at(0)).needs_probe
     };
-    assert!(needs_probe(&sleeping(), &["load"]));
-    assert!(!needs_probe(&sleeping(), &[]));
-    assert!(!needs_probe(&policy(), &["load"]));
+    assert!(needs_probe(&sleeping(), true));
+    assert!(!needs_probe(&sleeping(), false));
+    assert!(!needs_probe(&policy(), true));
 }
 
 #[test]
 fn r4_infinite_result_counts_as_work_even_if_nan_is_configured_as_zero() {
     let mut policy = sleeping();
     policy.metrics[0].when_nan = WhenNan::Zero;
-    let decide = |infinite: &[&str]| {
-        let details = Details {
-            infinite: infinite.iter().map(ToString::to_string).collect(),
-            would_wake: Some(true),
-            ..Details::default()
-        };
+    let decided = |is_infinite| {
+        let mut facts = plain();
+        facts.would_wake = Some(true);
+        facts.metrics[0].is_infinite = is_infinite;
         let reading = Reading::NotANumber { source_proven: true };
-        decide_with(&policy, &observe(1, reading), &details, &idle_since(-300), at(0))
+        decide(&policy, &observe_with(1, reading, &facts), &idle_since(-300), at(0))
     };
-    assert_eq!(decide(&[]).history.sleep.last_replica, Some(LastReplica::Goes));
-    let infinite = decide(&["load"]);
+    assert_eq!(decided(false).history.sleep.last_replica, Some(LastReplica::Goes));
+    let infinite = decided(true);
     assert_eq!((infinite.desired.get(), infinite.history.sleep.idle_since), (1, None));
-    assert_eq!(infinite.trail.findings, [Finding::new("load", Cause::Infinite)]);
+    assert_eq!(infinite.trail.metrics[0].findings, [Finding::new(Cause::Infinite)]);
     assert!(explain::summary(&infinite).contains("+Inf"));
 }
 
 #[test]
 fn r2_summary_explains_the_estimate_for_unscraped_pods() {
-    let decision = decide_with(&policy(), &observe(6, fresh("200")), &unscraped(1), &settled(6), at(0));
+    let decision = decide(
+        &policy(),
+        &observe_with(6, fresh("200"), &unscraped(1)),
+        &settled(6),
+        at(0),
+    );
     let summary = explain::summary(&decision);
     let words: Vec<&str> = summary.split([' ', ',', ';', ':', '(', ')']).collect();
     // The expected words are: the metric's name, the three replica counts, the value per replica, the target value, and
@@ -187,33 +187,32 @@ fn r2_summary_explains_the_estimate_for_unscraped_pods() {
 
 #[test]
 fn r2_scale_up_names_no_unscraped_pod() {
-    let summary = |reading, details| {
-        explain::summary(&decide_with(
+    let summary = |reading, facts| {
+        explain::summary(&decide(
             &policy(),
-            &observe(2, reading),
-            &details,
+            &observe_with(2, reading, &facts),
             &settled(2),
             at(0),
         ))
     };
-    assert_eq!(
-        summary(fresh("400"), unscraped(1)),
-        summary(fresh("400"), Details::default())
-    );
+    assert_eq!(summary(fresh("400"), unscraped(1)), summary(fresh("400"), plain()));
 }
 
 /// Returns the decisions at these seconds, while a finding holds or limits a scale-down from 6 to 2.
 fn while_found<const N: usize>(cause: &Cause, is_hold: bool, seconds: [i64; N]) -> [crate::Decision; N] {
     let mut reading = fresh("200");
     if is_hold {
-        let (value, cause) = (quantity("200"), cause.to_partial(Replicas::new(6)));
-        reading = Reading::Partial { value, cause };
+        reading = reading.partial();
     }
-    let mut details = Details::default();
-    details.findings.push(Finding::new("load", cause.clone()));
+    let facts = found([cause.clone()]);
     let mut history = settled(6);
     seconds.map(|second| {
-        let decision = decide_with(&policy(), &observe(6, reading.clone()), &details, &history, at(second));
+        let decision = decide(
+            &policy(),
+            &observe_with(6, reading.clone(), &facts),
+            &history,
+            at(second),
+        );
         history = decision.history.clone();
         decision
     })
@@ -260,15 +259,8 @@ fn r2_normal_finding_does_not_hide_a_fault() {
         count: Replicas::new(1),
     };
     let has_fault = |other: Cause| {
-        let reading = Reading::Partial {
-            value: Quantity::from_units(100),
-            cause: changing.to_partial(Replicas::new(6)),
-        };
-        let details = Details {
-            findings: vec![Finding::new("load", changing.clone()), Finding::new("load", other)],
-            ..Details::default()
-        };
-        decide_with(&policy(), &observe(6, reading), &details, &settled(6), at(0)).has_data_fault()
+        let (reading, facts) = (fresh("100").partial(), found([changing.clone(), other]));
+        decide(&policy(), &observe_with(6, reading, &facts), &settled(6), at(0)).has_data_fault()
     };
     assert!(has_fault(Cause::ProbeFailed(Failure::of(FailureClass::Timeout))));
     assert!(!has_fault(Cause::DefaultResult));
@@ -279,11 +271,7 @@ fn r25_summary_of_a_sleeping_target_says_that_a_missing_series_must_come_from_ou
     let mut policy = sleeping();
     policy.metrics[0].when_missing = WhenMissing::Zero;
     let missing = Reading::Missing { source_proven: true };
-    insta::assert_snapshot!(explain::summary(&super::planned::asleep(
-        &policy,
-        missing,
-        &Details::default()
-    )));
+    insta::assert_snapshot!(explain::summary(&super::planned::asleep(&policy, missing, &plain())));
 }
 
 #[test]
@@ -332,18 +320,8 @@ fn r2a_summary_has_only_the_corrections_that_change_the_proposal() {
                 aligned: quantity(first),
             },
         ];
-        let details = Details {
-            findings: causes.map(|cause| Finding::new("load", cause)).into(),
-            ..Details::default()
-        };
-        let observation = observe(3, probe::without_ended(fresh(late), corrected, None));
-        explain::summary(&decide_with(
-            &windowed(),
-            &observation,
-            &details,
-            &History::default(),
-            at(0),
-        ))
+        let observation = observe_with(3, probe::without_ended(fresh(late), corrected, None), &found(causes));
+        explain::summary(&decide(&windowed(), &observation, &History::default(), at(0)))
     };
     let healthy = summary(["131", "176.742", "135"]);
     assert!(healthy.len() <= 200, "{healthy}");
@@ -352,10 +330,7 @@ fn r2a_summary_has_only_the_corrections_that_change_the_proposal() {
 
 #[test]
 fn scale_up_reports_no_blocked_scale_down() {
-    let reading = |value| Reading::Partial {
-        value: quantity(value),
-        cause: unscraped(1).findings[0].cause.to_partial(Replicas::new(4)),
-    };
+    let reading = |value| fresh(value).partial();
     let [up, down] =
         ["150", "50"].map(|value| super::planned::once(&by_value(policy()), 4, reading(value), &unscraped(1)));
     assert!(explain::blocking(&up).is_none() && explain::blocking(&down).is_some());

@@ -54,6 +54,7 @@ pub(super) fn policy() -> Policy {
         fallback: None,
         interval: Seconds::new(15),
         growth_settle: policy::GROWTH_SETTLE,
+        queue: None,
     }
 }
 
@@ -69,16 +70,32 @@ pub(super) fn by_value(mut policy: Policy) -> Policy {
     policy
 }
 
-pub(super) fn observe(replicas: u32, reading: Reading) -> Observation {
+/// Returns an observation whose one metric has these causes. [`observe_with`] adds the replicas and the reading.
+pub(super) fn found(causes: impl Into<Vec<Cause>>) -> Observation {
+    let causes = causes.into();
     Observation {
-        replicas: Replicas::new(replicas),
-        ready: Some(Replicas::new(replicas)),
-        pods: None,
-        rollout: None,
-        readings: vec![MetricReading::one("load", reading)],
-        clock_skew: None,
-        standing: Standing::Acts,
+        metrics: vec![Measured {
+            causes,
+            ..fresh("0").into()
+        }],
+        ..Observation::default()
     }
+}
+
+pub(super) fn plain() -> Observation {
+    found([])
+}
+
+pub(super) fn observe_with(replicas: u32, reading: Reading, facts: &Observation) -> Observation {
+    let mut observation = facts.clone();
+    observation.replicas = Replicas::new(replicas);
+    observation.ready = Some(observation.replicas);
+    observation.metrics[0].reading = reading;
+    observation
+}
+
+pub(super) fn observe(replicas: u32, reading: Reading) -> Observation {
+    observe_with(replicas, reading, &plain())
 }
 
 /// Returns an otherwise empty history of an autoscaler that is active at `replicas`.

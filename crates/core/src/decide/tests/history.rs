@@ -104,13 +104,7 @@ fn r14_brief_metric_failure_keeps_the_previous_recommendation_in_the_window_long
 fn r14_scale_up_from_a_briefly_partial_reading_is_recorded_in_the_scale_down_window() {
     let mut run = Run::new(windowed(), 3);
     run.step(0, fresh("300"));
-    let (value, cause) = (
-        quantity("600"),
-        PartialCause::Warning {
-            evidence: Evidence::Probed,
-        },
-    );
-    assert_eq!(run.step(270, Reading::Partial { value, cause }).desired.get(), 6);
+    assert_eq!(run.step(270, fresh("600").warned()).desired.get(), 6);
     assert_eq!(run.step(31, fresh("100")).desired.get(), 6);
 }
 
@@ -132,7 +126,7 @@ fn r13_scale_up_window_applies_while_another_metric_fails() {
     let mut count = |replicas, load, second| {
         let mut seen = observe(replicas, fresh(load));
         let failed = Reading::Failed(Failure::of(FailureClass::Timeout));
-        seen.readings.push(MetricReading::one("other", failed));
+        seen.metrics.push(Measured::new(failed));
         let decision = decide(&policy, &seen, &history, at(second));
         history = decision.history.clone();
         decision.desired.get()
@@ -263,7 +257,7 @@ fn r22_late_resets_are_a_conflict_only_with_membership() {
     }
     let mut run = Run::new(policy.clone(), 3);
     run.history = history.clone();
-    assert_eq!(run.step(300, fresh("500")).limit_in_fight(&policy), None);
+    assert_eq!(run.step(300, fresh("500")).trail.fight, None);
     assert!(
         history
             .stand_back_with_members(&policy, Replicas::new(3), at(300))

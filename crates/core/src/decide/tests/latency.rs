@@ -7,12 +7,9 @@ use super::planned::{from_zero, once, scheduled};
 use crate::history::Sleep;
 use crate::*;
 
-fn outdated(recent: Option<&str>, may_step: bool) -> Details {
+fn outdated(recent: Option<&str>, may_step: bool) -> Observation {
     let recent = recent.map(quantity);
-    Details {
-        findings: vec![Finding::new("load", Cause::OutdatedLatency { recent, may_step })],
-        ..Details::default()
-    }
+    found([Cause::OutdatedLatency { recent, may_step }])
 }
 
 #[rstest]
@@ -57,13 +54,12 @@ fn r40_latency_at_most_doubles_the_ready_replicas_while_others_are_unready(
     #[case] recommended: u32,
 ) {
     let mut history = settled(replicas);
-    let mut observation = observe(replicas, fresh("900"));
+    let mut observation = observe_with(replicas, fresh("900"), &outdated(recent, recent.is_none()));
     for ready in [3].iter().chain(ready).copied().map(Replicas::new) {
         history.readiness.observe("a", ready, observation.replicas, at(0));
         observation.ready = Some(ready);
     }
-    let details = outdated(recent, recent.is_none());
-    let decision = decide_with(&by_value(policy()), &observation, &details, &history, at(0));
+    let decision = decide(&by_value(policy()), &observation, &history, at(0));
     assert_eq!(decision.merged().unwrap().1.get(), recommended);
 }
 
@@ -86,15 +82,14 @@ fn r40_latency_does_not_wait_under_a_tight_cap(
 ) {
     let mut policy = by_value(policy());
     policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
-    let mut observation = observe(4, fresh("300"));
+    let mut observation = observe_with(4, fresh("300"), &outdated(recent, false));
     observation.ready = Some(Replicas::new(3));
-    observation.readings.push(MetricReading::one("requests", requests));
-    let mut details = outdated(recent, false);
-    details.cap = cap.map(|cap| cap::Cap::from_stored(Replicas::new(cap), None));
+    observation.metrics.push(Measured::new(requests));
+    observation.cap = cap.map(|cap| cap::Cap::from_stored(Replicas::new(cap), None));
     for (rollout, minimum) in [(None, None), (Some(Rollout::GenerationLags), None), (None, Some(4))] {
         observation.rollout = rollout;
-        details.scheduled = scheduled(minimum, None, 0).scheduled;
-        let decision = decide_with(&policy, &observation, &details, &settled(4), at(0));
+        observation.scheduled = scheduled(minimum, None, 0).scheduled;
+        let decision = decide(&policy, &observation, &settled(4), at(0));
         assert_eq!(decision.merged().unwrap().1.get(), recommended);
     }
 }
@@ -112,48 +107,34 @@ fn r40_tight_cap_skips_the_wait_only_above_twice_the_target_value(
     let mut policy = by_value(policy());
     policy.bounds = Bounds::new(Replicas::new(1), Replicas::new(30)).unwrap();
     policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
-    let mut observation = observe(10, fresh(latency));
-    observation.readings.push(MetricReading::one("requests", fresh("930")));
-    let mut details = outdated(recent, false);
-    details.cap = Some(cap::Cap::from_stored(Replicas::new(19), None));
-    let decision = decide_with(&policy, &observation, &details, &settled(10), at(0));
+    let mut observation = observe_with(10, fresh(latency), &outdated(recent, false));
+    observation.metrics.push(Measured::new(fresh("930")));
+    observation.cap = Some(cap::Cap::from_stored(Replicas::new(19), None));
+    let decision = decide(&policy, &observation, &settled(10), at(0));
     assert_eq!(decision.desired.get(), desired);
 }
 
 #[test]
 fn r40_other_metrics_and_schedules_still_scale_up() {
     let mut policy = by_value(policy());
-    let mut details = outdated(None, false);
-    details.scheduled = scheduled(Some(5), None, 0).scheduled;
-    assert_eq!(once(&policy, 4, fresh("200"), &details).desired.get(), 5);
+    let mut facts = outdated(None, false);
+    facts.scheduled = scheduled(Some(5), None, 0).scheduled;
+    assert_eq!(once(&policy, 4, fresh("200"), &facts).desired.get(), 5);
 
     policy.metrics.push(metric("requests", TargetKind::AverageValue, "100"));
-    let mut observation = observe(4, fresh("200"));
-    observation.readings.push(MetricReading::one("requests", fresh("600")));
-    assert_eq!(
-        decide_with(&policy, &observation, &details, &settled(4), at(0))
-            .desired
-            .get(),
-        6
-    );
+    let mut observation = observe_with(4, fresh("200"), &facts);
+    observation.metrics.push(Measured::new(fresh("600")));
+    assert_eq!(decide(&policy, &observation, &settled(4), at(0)).desired.get(), 6);
 }
 
 #[test]
 fn r40_limit_applies_to_incomplete_and_doubled_data_and_during_a_rollout() {
     let doubled = probe::without_ended(fresh("400"), quantity("200"), None);
     for reading in [fresh("200").warned(), doubled] {
-        let mut observation = observe(4, reading);
-        observation.rollout = Some(Rollout::GenerationLags);
         let desired = |recent| {
-            decide_with(
-                &by_value(policy()),
-                &observation,
-                &outdated(recent, false),
-                &settled(4),
-                at(0),
-            )
-            .desired
-            .get()
+            let mut facts = outdated(recent, false);
+            facts.rollout = Some(Rollout::GenerationLags);
+            once(&by_value(policy()), 4, reading.clone(), &facts).desired.get()
         };
         assert_eq!([None, Some("150"), Some("400")].map(desired), [4, 6, 8]);
     }
@@ -163,10 +144,9 @@ fn r40_limit_applies_to_incomplete_and_doubled_data_and_during_a_rollout() {
 fn r40_limit_does_not_keep_a_target_asleep() {
     let mut history = settled(0);
     history.sleep = Sleep::beginning(at(-60));
-    let decision = decide_with(
+    let decision = decide(
         &from_zero(),
-        &observe(0, fresh("200")),
-        &outdated(None, false),
+        &observe_with(0, fresh("200"), &outdated(None, false)),
         &history,
         at(0),
     );

@@ -2,7 +2,7 @@ use rstest::rstest;
 
 use super::fixtures::*;
 use crate::decision::{Basis, LimitCause, Part};
-use crate::reading::{PartialCause, ReadingClass};
+use crate::reading::ReadingClass;
 use crate::*;
 
 fn failed() -> Reading {
@@ -96,7 +96,7 @@ fn r6_negative_load_counts_as_zero() {
 #[case(Reading::NotANumber { source_proven: true }, ReadingClass::NotANumber)]
 #[case(Reading::TooMany { series: 2, pod: None }, ReadingClass::TooMany)]
 #[case(failed(), ReadingClass::Failed)]
-#[case(Reading::Partial { value: Quantity::ZERO, cause: PartialCause::Warning { evidence: Evidence::Probed } }, ReadingClass::Partial)]
+#[case(Reading::Partial { value: Quantity::ZERO, warning: Some(Evidence::Probed) }, ReadingClass::Partial)]
 fn r4_reading_that_is_not_fresh_blocks_scale_down(#[case] reading: Reading, #[case] class: ReadingClass) {
     let decision = decide(&policy(), &observe(5, reading), &settled(5), at(0));
     assert_eq!(decision.desired.get(), 5);
@@ -109,7 +109,7 @@ fn r4_reading_that_is_not_fresh_blocks_scale_down(#[case] reading: Reading, #[ca
 fn r2_partial_reading_can_scale_up_but_not_down() {
     let part = |value: &str| Reading::Partial {
         value: quantity(value),
-        cause: PartialCause::FewerSeries { now: 1, before: 2 },
+        warning: None,
     };
     assert_eq!(desired(&policy(), 3, part("700")), 7);
     assert_eq!(desired(&policy(), 3, part("100")), 3);
@@ -135,8 +135,8 @@ fn r4_ignored_missing_metric_does_not_block_scale_down() {
         ..metric("other", TargetKind::Value, "1")
     });
     let mut seen = observe(4, fresh("200"));
-    seen.readings
-        .push(MetricReading::one("other", Reading::Missing { source_proven: false }));
+    seen.metrics
+        .push(Measured::new(Reading::Missing { source_proven: false }));
     assert_eq!(decide(&policy, &seen, &settled(4), at(0)).desired.get(), 2);
 }
 
@@ -146,7 +146,7 @@ fn r11_largest_proposal_wins_and_a_failed_metric_blocks_scale_down() {
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
     let seen = |load: &str, other: Reading| {
         let mut seen = observe(4, fresh(load));
-        seen.readings.push(MetricReading::one("other", other));
+        seen.metrics.push(Measured::new(other));
         seen
     };
     let count = |seen: &Observation| decide(&policy, seen, &settled(4), at(0)).desired.get();
@@ -177,7 +177,7 @@ fn r11_largest_proposal_wins_and_a_failed_metric_blocks_scale_down() {
 #[test]
 fn r23_a_metric_without_a_reading_is_not_fresh() {
     let mut seen = observe(4, fresh("100"));
-    seen.readings.clear();
+    seen.metrics.clear();
     let decision = decide(&policy(), &seen, &settled(4), at(0));
     assert_eq!(decision.desired.get(), 4);
     let internal_failure = Reading::Failed(Failure::of(FailureClass::Internal));
@@ -267,7 +267,7 @@ fn r13_only_a_brief_failure_of_the_metric_that_calls_for_more_does_not_delay_the
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
     let seen = |load: Reading| {
         let mut seen = observe(5, load);
-        seen.readings.push(MetricReading::one("other", fresh("10")));
+        seen.metrics.push(Measured::new(fresh("10")));
         seen
     };
     for (seconds, desired) in [(15, 9), (105, 9), (120, 5)] {
@@ -293,7 +293,7 @@ fn r13_recovery_of_a_low_metric_does_not_let_the_spike_of_another_through() {
             ("900", fresh("10"))
         };
         let mut seen = observe(5, fresh(load));
-        seen.readings.push(MetricReading::one("other", other));
+        seen.metrics.push(Measured::new(other));
         let decision = decide(&policy, &seen, &history, at(second));
         assert_eq!(decision.desired.get(), 5);
         history = decision.history;
@@ -320,7 +320,7 @@ fn r13_flaky_ignored_metric_that_cannot_be_probed_scales_up_after_one_window(#[v
             *evidence = Evidence::Unprobeable;
         }
         let mut seen = observe(5, load);
-        seen.readings.push(MetricReading::one("other", fresh("50")));
+        seen.metrics.push(Measured::new(fresh("50")));
         let decision = decide(&policy, &seen, &history, at(second));
         assert_eq!(
             decision.desired.get(),
@@ -341,7 +341,7 @@ fn r13_failed_queries_of_a_long_absent_ignored_metric_change_neither_window() {
     let mut history = settled(5);
     let mut evaluate = |second, load| {
         let mut seen = observe(5, load);
-        seen.readings.push(MetricReading::one("other", fresh("20")));
+        seen.metrics.push(Measured::new(fresh("20")));
         let decision = decide(&policy, &seen, &history, at(second));
         history = decision.history;
         decision.desired.get()
@@ -364,7 +364,7 @@ fn r14_blocked_scale_down_does_not_delay_a_later_scale_up() {
     policy.metrics.push(metric("other", TargetKind::AverageValue, "10"));
     let seen = |load: &str, other: Reading| {
         let mut seen = observe(5, fresh(load));
-        seen.readings.push(MetricReading::one("other", other));
+        seen.metrics.push(Measured::new(other));
         seen
     };
     let blocked = decide(&policy, &seen("200", failed()), &settled(5), at(0));
@@ -378,7 +378,7 @@ fn r11_first_metric_is_chosen_if_two_proposals_are_equal() {
     let mut policy = policy();
     policy.metrics.push(metric("other", TargetKind::AverageValue, "100"));
     let mut seen = observe(4, fresh("700"));
-    seen.readings.push(MetricReading::one("other", fresh("700")));
+    seen.metrics.push(Measured::new(fresh("700")));
     let decision = decide(&policy, &seen, &settled(4), at(0));
     assert_eq!(decision.winner().unwrap().metric, "load");
 }

@@ -9,32 +9,36 @@ use crate::schedule::{Periods, Schedule, Schedules};
 use crate::*;
 
 /// Returns the state of one schedule that lasts from second 0 to second 600.
-pub(super) fn scheduled(min: Option<u32>, max: Option<u32>, now: i64) -> Details {
+pub(super) fn scheduled(min: Option<u32>, max: Option<u32>, now: i64) -> Observation {
     let (from, until) = (at(0), at(600));
     let [min, max] = [min, max].map(|count| count.map(Replicas::new));
     let list = vec![Schedule::new("event", min, max, Periods::Once { from, until })];
-    Details {
+    Observation {
         scheduled: Schedules::new(jiff::tz::TimeZone::UTC, list, jiff::SignedDuration::ZERO).at(at(now)),
         would_wake: Some(true),
-        ..Details::default()
+        ..plain()
     }
 }
 
-pub(super) fn expecting(level: &str, rise: &str, margin: &str) -> Details {
+pub(super) fn expecting(level: &str, rise: &str, margin: &str) -> Observation {
     let forecast = Forecast::new(quantity(level), quantity(rise), quantity(margin), 7);
-    Details {
-        forecasts: [("load".to_owned(), forecast)].into(),
-        would_wake: Some(true),
-        ..Details::default()
-    }
+    let mut facts = plain();
+    facts.metrics[0].forecast = Some(forecast);
+    facts.would_wake = Some(true);
+    facts
 }
 
 pub(super) fn failed() -> Reading {
     Reading::Failed(Failure::of(FailureClass::Unreachable))
 }
 
-pub(super) fn once(policy: &Policy, replicas: u32, reading: Reading, details: &Details) -> Decision {
-    decide_with(policy, &observe(replicas, reading), details, &settled(replicas), at(0))
+pub(super) fn once(policy: &Policy, replicas: u32, reading: Reading, facts: &Observation) -> Decision {
+    decide(
+        policy,
+        &observe_with(replicas, reading, facts),
+        &settled(replicas),
+        at(0),
+    )
 }
 
 /// Applies a decision every 15 s for 20 minutes, and returns each change as its second and the new replica count.
@@ -42,12 +46,12 @@ pub(super) fn changes(
     policy: &Policy,
     mut replicas: u32,
     reading: &Reading,
-    details: impl Fn(i64) -> Details,
+    facts: impl Fn(i64) -> Observation,
 ) -> Vec<(i64, u32)> {
     let (mut history, mut changes) = (settled(replicas), Vec::new());
     for second in (-30..1_200).step_by(15) {
-        let observation = observe(replicas, reading.clone());
-        let decision = decide_with(policy, &observation, &details(second), &history, at(second));
+        let observation = observe_with(replicas, reading.clone(), &facts(second));
+        let decision = decide(policy, &observation, &history, at(second));
         history = decision.history.clone();
         if let Some((_, to)) = decision.change() {
             history.record_change(change(replicas, to.get(), at(second), ChangeCause::Ours), policy);
@@ -66,10 +70,10 @@ pub(super) fn from_zero() -> Policy {
     policy
 }
 
-pub(super) fn asleep(policy: &Policy, reading: Reading, details: &Details) -> Decision {
+pub(super) fn asleep(policy: &Policy, reading: Reading, facts: &Observation) -> Decision {
     let mut history = settled(0);
     history.sleep = Sleep::beginning(at(-60));
-    decide_with(policy, &observe(0, reading), details, &history, at(0))
+    decide(policy, &observe_with(0, reading, facts), &history, at(0))
 }
 
 #[test]
@@ -89,7 +93,7 @@ fn r32_schedule_needs_no_metric_and_no_probe(#[case] min: Option<u32>, #[case] m
     for reading in [failed(), unprobed("500"), Reading::Missing { source_proven: false }] {
         let decision = once(&windowed(), 5, reading, &scheduled(min, max, 0));
         assert_eq!((decision.desired.get(), decision.needs_probe), (desired, false));
-        assert_eq!(decision.schedule().unwrap().replicas.get(), desired);
+        assert_eq!(decision.trail.schedule.as_ref().unwrap().replicas.get(), desired);
     }
 }
 
@@ -111,14 +115,14 @@ fn r32_minimum_of_a_malformed_schedule_only_limits_a_scale_down(
     let valid = Schedule::new("event", None, max.map(Replicas::new), Periods::Once { from, until });
     let schedules = Schedules::new(jiff::tz::TimeZone::UTC, vec![valid], jiff::SignedDuration::ZERO)
         .with_malformed_minimum(Some(Replicas::new(6)));
-    let details = |now| Details {
+    let facts = |now| Observation {
         scheduled: schedules.at(at(now)),
         would_wake: Some(true),
-        ..Details::default()
+        ..plain()
     };
-    let changes = changes(&from_zero(), replicas, &fresh(load), details);
+    let changes = changes(&from_zero(), replicas, &fresh(load), facts);
     assert_eq!(changes.last().map_or(replicas, |(_, count)| *count), expected);
-    assert_eq!(asleep(&from_zero(), fresh("0"), &details(0)).desired, Replicas::ZERO);
+    assert_eq!(asleep(&from_zero(), fresh("0"), &facts(0)).desired, Replicas::ZERO);
 }
 
 #[test]
@@ -143,15 +147,9 @@ fn r32_scheduled_maximum_skips_window_cooldown_and_min_replicas_but_obeys_the_po
 
 #[test]
 fn r32_scheduled_maximum_waits_for_a_rollout() {
-    let mut observation = observe(5, fresh("500"));
-    observation.rollout = Some(Rollout::GenerationLags);
-    let decision = decide_with(
-        &policy(),
-        &observation,
-        &scheduled(None, Some(0), 0),
-        &settled(5),
-        at(0),
-    );
+    let mut facts = scheduled(None, Some(0), 0);
+    facts.rollout = Some(Rollout::GenerationLags);
+    let decision = once(&policy(), 5, fresh("500"), &facts);
     assert_eq!(decision.desired.get(), 5);
     assert!(matches!(decision.limit().unwrap().cause, LimitCause::Rollout(_)));
 }
@@ -178,10 +176,10 @@ fn r32_work_and_fallback_do_not_wake_a_target_that_is_switched_off() {
 
 #[test]
 fn r32_scheduled_minimum_wakes_an_idle_target_and_keeps_it_awake() {
-    let details = |now| scheduled(Some(4), None, now);
-    assert_eq!(asleep(&from_zero(), failed(), &details(0)).desired.get(), 4);
+    let facts = |now| scheduled(Some(4), None, now);
+    assert_eq!(asleep(&from_zero(), failed(), &facts(0)).desired.get(), 4);
     assert_eq!(
-        changes(&from_zero(), 1, &fresh("0"), details),
+        changes(&from_zero(), 1, &fresh("0"), facts),
         [(0, 4), (885, 1), (900, 0)]
     );
 }
@@ -190,8 +188,8 @@ fn r32_scheduled_minimum_wakes_an_idle_target_and_keeps_it_awake() {
 fn r32_schedule_does_not_end_a_pause_but_a_new_autoscaler_adopts_a_target_that_is_off() {
     let paused = once(&policy(), 0, fresh("500"), &scheduled(Some(4), None, 0));
     assert!(paused.is_disabled() && paused.change().is_none());
-    let (observation, off) = (observe(0, failed()), scheduled(None, Some(0), 0));
-    assert!(decide_with(&policy(), &observation, &off, &History::default(), at(0)).stays_asleep());
+    let off = observe_with(0, failed(), &scheduled(None, Some(0), 0));
+    assert!(decide(&policy(), &off, &History::default(), at(0)).stays_asleep());
 }
 
 #[rstest]
@@ -213,11 +211,11 @@ fn r33_forecast_only_raises_the_recommendation(
 
 #[test]
 fn r33_forecast_needs_a_readable_and_probed_metric_with_an_average_value() {
-    let details = expecting("500", "400", "0");
-    let unread = once(&policy(), 5, failed(), &details);
+    let facts = expecting("500", "400", "0");
+    let unread = once(&policy(), 5, failed(), &facts);
     assert!(unread.merged().is_none() && unread.change().is_none());
-    assert!(once(&policy(), 5, unprobed("500"), &details).needs_probe);
-    assert_eq!(once(&by_value(policy()), 5, fresh("100"), &details).change(), None);
+    assert!(once(&policy(), 5, unprobed("500"), &facts).needs_probe);
+    assert_eq!(once(&by_value(policy()), 5, fresh("100"), &facts).change(), None);
 }
 
 #[rstest]
@@ -228,9 +226,9 @@ fn r33_forecast_counts_as_work_only_above_the_activation_value_without_its_margi
     #[case] margin: &str,
     #[case] desired: u32,
 ) {
-    let details = expecting("0", rise, margin);
-    assert_eq!(asleep(&from_zero(), fresh("0"), &details).desired.get(), desired);
-    let changes = changes(&from_zero(), 1, &fresh("0"), |_| details.clone());
+    let facts = expecting("0", rise, margin);
+    assert_eq!(asleep(&from_zero(), fresh("0"), &facts).desired.get(), desired);
+    let changes = changes(&from_zero(), 1, &fresh("0"), |_| facts.clone());
     assert_eq!(changes.last().unwrap().1, desired);
 }
 
@@ -255,11 +253,11 @@ fn summary_names_the_schedule_or_explains_the_forecast() {
 
 #[test]
 fn r32_target_with_min_replicas_0_gets_one_replica_when_its_off_period_ends() {
-    let mut details = scheduled(None, Some(0), 600);
+    let mut facts = scheduled(None, Some(0), 600);
     let no_series = Reading::Missing { source_proven: false };
-    assert!(asleep(&from_zero(), no_series.clone(), &details).stays_asleep());
-    details.was_switched_off = true;
-    let decision = asleep(&from_zero(), no_series, &details);
+    assert!(asleep(&from_zero(), no_series.clone(), &facts).stays_asleep());
+    facts.was_switched_off = true;
+    let decision = asleep(&from_zero(), no_series, &facts);
     assert_eq!(decision.desired.get(), 1);
     insta::assert_snapshot!(explain::summary(&decision));
 }

@@ -22,7 +22,7 @@ fn observe_pods(replicas: u32, reading: Reading, amounts: &[Option<&str>]) -> Ob
     };
     let mut seen = observe(replicas, reading);
     seen.pods = Some(amounts.iter().enumerate().map(pod).collect());
-    seen.readings[0].pods = Some(amounts.iter().copied().enumerate().filter_map(sample).collect());
+    seen.metrics[0].samples = Some(amounts.iter().copied().enumerate().filter_map(sample).collect());
     seen
 }
 
@@ -84,7 +84,7 @@ fn r16_unrecorded_scale_up_delays_scale_down_because_pods_may_also_have_been_rem
     // The rates of the four pods are too low, because five pods shared the load for part of the one-minute range.
     let low = |second: i64| {
         let mut seen = observe_pods(4, fresh("160"), &[Some("40"), Some("40"), Some("40"), Some("40")]);
-        let samples = seen.readings[0].pods.as_mut().unwrap();
+        let samples = seen.metrics[0].samples.as_mut().unwrap();
         for sample in samples.values_mut() {
             sample.since = at(second - 60);
         }
@@ -101,7 +101,7 @@ fn r16_unrecorded_scale_up_delays_scale_down_because_pods_may_also_have_been_rem
 
 #[test]
 fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
-    let recommended = |leaver, loads: [Option<&str>; 2], warm_up| {
+    let recommended = |leaver: Option<&str>, loads: [Option<&str>; 2], warm_up| {
         let mut policy = policy();
         policy.metrics[0].warm_up = warm_up;
         let mut seen = observe_pods(2, fresh("85"), &loads);
@@ -114,10 +114,8 @@ fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
         let pods = seen.pods.as_mut().unwrap();
         pods[0].ready = ready(true, -600);
         (pods[1].started, pods[1].ready) = (Some(at(-100)), ready(false, -10));
-        let history = settled(2);
-        let mut inputs = Inputs::new(&policy, &seen, &history, at(0));
-        inputs.leaver = leaver;
-        let decision = inputs.decide(&mut Details::default(), |_, _| None);
+        seen.leaver = leaver.map(str::to_owned);
+        let decision = decide(&policy, &seen, &settled(2), at(0));
         decision.merged().unwrap().1.get()
     };
     let cpu = WarmUp::Cpu {

@@ -5,7 +5,7 @@ use rstest::rstest;
 use super::fixtures::*;
 use super::planned::failed;
 use crate::history::Sleep;
-use crate::queue::QueuePolicy;
+use crate::queue::{QueuePart, QueuePolicy};
 use crate::*;
 
 /// Decides for a queue with 4 slots in each replica. `fields` has its settings and its results, as in `waiting=5`.
@@ -17,40 +17,30 @@ fn decided(replicas: u32, fields: &str) -> Decision {
     policy.metrics[0].target = policy.metrics[0].target.map(|it| it.with_activation(Quantity::ZERO));
     let mut settings = QueuePolicy::new(Seconds::new(60));
     let mut observation = observe(replicas, failed());
-    observation.readings.clear();
-    let mut details = Details {
-        would_wake: Some(true),
-        ..Details::default()
-    };
-    let mut cap = None;
+    observation.metrics.clear();
+    observation.would_wake = Some(true);
     for (name, value) in fields.split(' ').map(|field| field.split_once('=').unwrap()) {
-        let part = format!("queue.{name}");
         match (name, value) {
             ("jobSeconds", _) => settings.job_seconds = Some(quantity(value)),
             ("activationValue", _) => settings.activation = quantity(value),
             ("drainSeconds", _) => settings.drain = Seconds::new(value.parse().unwrap()),
             ("tolerance", _) => settings.has_own_tolerance = true,
-            ("cap", _) => cap = Some(fresh(value)),
+            ("cap", _) => observation.cap = cap::Cap::after(None, &fresh(value), at(0)),
             ("whenMissing", "Zero") => policy.metrics[0].when_missing = WhenMissing::Zero,
             ("whenMissing", _) => policy.metrics[0].when_missing = WhenMissing::Ignore,
-            _ => observation.readings.push(MetricReading::one(&part, reading(value))),
+            _ => observation.metrics.push(Measured {
+                part: QueuePart::from_name(&format!("queue.{name}")),
+                is_infinite: value == "+Inf",
+                ..reading(value).into()
+            }),
         }
-        details.infinite.extend((value == "+Inf").then_some(part));
     }
     let mut history = settled(replicas);
     if replicas == 0 {
         history.sleep = Sleep::beginning(at(-60));
     }
-    let mut inputs = Inputs::new(&policy, &observation, &history, at(0));
-    inputs.cap_reading = cap.as_ref();
-    inputs.queue = Some(settings);
-    let first = inputs.decide(&mut details, |_, _| None);
-    assert_eq!(
-        inputs.decide(&mut details, |_, _| None),
-        first,
-        "a probe makes the operator decide again"
-    );
-    first
+    policy.queue = Some(settings);
+    decide(&policy, &observation, &history, at(0))
 }
 
 fn reading(text: &str) -> Reading {

@@ -22,10 +22,10 @@ fn activate(policy: &mut Policy, above: &str, source: Source) {
     *target = target.with_source(source).with_activation(quantity(above));
 }
 
-fn probed(would_wake: bool) -> Details {
-    Details {
+fn probed(would_wake: bool) -> Observation {
+    Observation {
         would_wake: Some(would_wake),
-        ..Details::default()
+        ..plain()
     }
 }
 
@@ -41,7 +41,12 @@ fn counts(policy: &Policy, mut replicas: u32, readings: impl IntoIterator<Item =
     let mut history = settled(replicas);
     let mut counts = Vec::new();
     for (second, reading) in (0..).step_by(15).zip(readings) {
-        let decision = decide_with(policy, &observe(replicas, reading), &probed(true), &history, at(second));
+        let decision = decide(
+            policy,
+            &observe_with(replicas, reading, &probed(true)),
+            &history,
+            at(second),
+        );
         history = decision.history.clone();
         if let Some((from, to)) = decision.change() {
             let (at, cause) = (at(second), ChangeCause::Ours);
@@ -195,7 +200,7 @@ fn r25_last_replica_stays_if_no_metric_could_wake_the_target(
     let mut policy = queue();
     activate(&mut policy, "0", source);
     policy.metrics[0].when_missing = when_missing;
-    let decision = decide_with(&policy, &observe(1, reading), &probed(false), &idle(1), at(0));
+    let decision = decide(&policy, &observe_with(1, reading, &probed(false)), &idle(1), at(0));
     assert_eq!(decision.desired.get(), u32::from(expected != LastReplica::Goes));
     assert_eq!(decision.history.sleep.last_replica, Some(expected));
 }
@@ -205,7 +210,7 @@ fn r25_last_replica_stays_if_a_zero_from_the_adapter_might_mean_missing_data() {
     let mut policy = queue();
     activate(&mut policy, "0", Source::Adapter);
     policy.metrics[0].target = policy.metrics[0].target.map(Target::distrusting_zero);
-    let decision = decide_with(&policy, &observe(1, fresh("0")), &probed(false), &idle(1), at(0));
+    let decision = decide(&policy, &observe_with(1, fresh("0"), &probed(false)), &idle(1), at(0));
     assert_eq!(
         (decision.desired.get(), decision.history.sleep.last_replica),
         (1, Some(may_be_absent()))
@@ -214,9 +219,9 @@ fn r25_last_replica_stays_if_a_zero_from_the_adapter_might_mean_missing_data() {
 
 #[rstest]
 #[case::unprobed_reading(unprobed("0"), probed(true))]
-#[case::no_wake_check(fresh("0"), Details::default())]
-fn r25_scale_to_zero_needs_a_probe(#[case] reading: Reading, #[case] details: Details) {
-    let decision = decide_with(&queue(), &observe(1, reading), &details, &idle(1), at(0));
+#[case::no_wake_check(fresh("0"), plain())]
+fn r25_scale_to_zero_needs_a_probe(#[case] reading: Reading, #[case] facts: Observation) {
+    let decision = decide(&queue(), &observe_with(1, reading, &facts), &idle(1), at(0));
     assert_eq!((decision.desired.get(), decision.needs_probe), (1, true));
 }
 
@@ -226,13 +231,9 @@ fn r25_scale_to_zero_needs_a_probe(#[case] reading: Reading, #[case] details: De
 fn r25_per_pod_metric_does_not_prevent_scale_to_zero(#[case] reading: Reading) {
     let mut policy = queue();
     policy.metrics.push(metric("memory", TargetKind::AverageValue, "100"));
-    let mut observation = observe(3, fresh("0"));
-    observation.readings.push(MetricReading::one("memory", reading));
-    let desired = |history| {
-        decide_with(&policy, &observation, &probed(true), &history, at(0))
-            .desired
-            .get()
-    };
+    let mut observation = observe_with(3, fresh("0"), &probed(true));
+    observation.metrics.push(Measured::new(reading));
+    let desired = |history| decide(&policy, &observation, &history, at(0)).desired.get();
     assert_eq!((desired(settled(3)), desired(idle(3))), (3, 0));
 }
 
@@ -256,7 +257,7 @@ fn r25_waking_or_manual_scaling_restarts_the_idle_timer() {
         (0..45).map(|round| fresh(if round == 22 { "1" } else { "0" })),
     );
     assert_eq!([21, 22, 42, 43].map(|round| found[round]), [0, 1, 1, 0]);
-    let by_hand = decide_with(&queue(), &observe(1, fresh("0")), &probed(true), &idle(2), at(0));
+    let by_hand = decide(&queue(), &observe_with(1, fresh("0"), &probed(true)), &idle(2), at(0));
     assert_eq!((by_hand.desired.get(), by_hand.next_change), (1, Some(at(300))));
 }
 
@@ -280,8 +281,8 @@ fn r25_summary_at_zero_replicas_names_the_metric_and_its_state() {
 #[test]
 fn r25_summary_explains_why_a_target_sleeps_wakes_or_keeps_its_last_replica() {
     let summary = |replicas, reading, would_wake, history: History| {
-        let observation = observe(replicas, reading);
-        let decision = decide_with(&queue(), &observation, &probed(would_wake), &history, at(0));
+        let observation = observe_with(replicas, reading, &probed(would_wake));
+        let decision = decide(&queue(), &observation, &history, at(0));
         explain::summary(&decision)
     };
     let summaries = [

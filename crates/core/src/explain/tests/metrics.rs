@@ -31,33 +31,8 @@ fn each_reading_has_a_message() {
             series: 2,
             pod: Some("web-0".into()),
         },
-        partial(
-            5,
-            PartialCause::Warning {
-                evidence: Evidence::Probed,
-            },
-        ),
-        partial(5, PartialCause::FewerSeries { now: 3, before: 6 }),
-        partial(5, PartialCause::TargetsDown { down: 2 }),
-        partial(
-            5,
-            PartialCause::YoungSeries {
-                look_back: seconds(300),
-            },
-        ),
-        partial(
-            5,
-            PartialCause::UnknownFill {
-                class: FailureClass::Timeout,
-            },
-        ),
-        partial(
-            5,
-            PartialCause::FewerPods {
-                covered: 2,
-                ready: Replicas::new(3),
-            },
-        ),
+        partial(5, Some(Evidence::Probed)),
+        partial(5, None),
     ];
     assert_snapshot!(lines(readings.iter().map(reading)));
 }

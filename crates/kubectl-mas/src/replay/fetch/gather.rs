@@ -260,7 +260,7 @@ impl<'a> Gatherer<'a> {
 
     /// Returns the slots of `spec.queue`, if the autoscaler has one.
     async fn queue(&mut self, autoscaler: &Autoscaler) -> Result<Option<Load>> {
-        let (Some(settings), Some(metric)) = (autoscaler.spec.queue_policy()?, autoscaler.policy.metrics.last()) else {
+        let (Some(settings), Some(metric)) = (autoscaler.policy.queue, autoscaler.policy.metrics.last()) else {
             return Ok(None);
         };
         let mut parts = Vec::new();

@@ -1,7 +1,7 @@
 //! Combines the recorded results of a queue's queries into the load of its metric: the slots that its jobs needed.
 
-use autoscaler_core::queue::QueuePolicy;
-use autoscaler_core::{Details, MetricPolicy, MetricReading, Reading, Replicas};
+use autoscaler_core::queue::{QueuePart, QueuePolicy};
+use autoscaler_core::{Measured, MetricPolicy, Reading, Replicas};
 use jiff::SignedDuration;
 
 use crate::replay::timeline::{Load, Record, Sample, Sharing, reading};
@@ -15,17 +15,20 @@ pub(crate) fn slots(
 ) -> Load {
     let waiting = &parts[0].1;
     let at = |step: usize| {
-        let read = |(name, load): &(&str, Load)| MetricReading::one(*name, reading(load.totals[step], false, || true));
+        let read = |(name, load): &(&str, Load)| Measured {
+            part: QueuePart::from_name(name),
+            ..reading(load.totals[step], false, || true).into()
+        };
         let readings: Vec<_> = parts.iter().map(read).collect();
         // Without a record, workers that report no running jobs are assumed not to have existed.
         let recorded = record.and_then(|record| record.replica_counts[step]);
         let has_running = readings.iter().skip(1).any(|read| read.reading.value().is_some());
         let replicas = Replicas::new(recorded.map_or(has_running.into(), |count| count.replicas));
-        match queue.reading(metric, &readings, replicas, &mut Details::default()) {
-            Reading::Fresh { value, .. } if waiting.totals[step] != Sample::Missing || value.nanos() > 0 => {
+        match queue.combine(metric, &readings, replicas).map(|(it, _)| it.reading) {
+            Some(Reading::Fresh { value, .. }) if waiting.totals[step] != Sample::Missing || value.nanos() > 0 => {
                 Sample::Number(value)
             }
-            Reading::Partial { value, .. } => Sample::Partial(value),
+            Some(Reading::Partial { value, .. }) => Sample::Partial(value),
             // The replay decides whether an empty result was reliable.
             _ => waiting.totals[step],
         }

@@ -2,12 +2,13 @@
 
 use anyhow::{Result, ensure};
 use autoscaler_api::convert::Calendar;
+use autoscaler_core::cap::Cap;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady, PodSample, PodSamples};
 use autoscaler_core::policy::Source;
 use autoscaler_core::schedule::Schedules;
 use autoscaler_core::{
-    Change, ChangeCause, Details, History, Inputs, MetricPolicy, MetricReading, Observation, Quantity, Reading,
-    Replicas, Standing, Startup,
+    Change, ChangeCause, Failure, FailureClass, History, Measured, MetricPolicy, Observation, Quantity, Reading,
+    Replicas, Startup, decide,
 };
 use jiff::Timestamp;
 
@@ -62,15 +63,15 @@ impl Simulation<'_> {
             let from = world.observation.replicas;
             let mut to = from;
             // The operator also decides when a schedule starts or ends.
-            let has_schedule_changed = world.details.scheduled.changes_at().is_some_and(|at| at <= now);
+            let has_schedule_changed = world.observation.scheduled.changes_at().is_some_and(|at| at <= now);
             if has_schedule_changed || (step - timeline.first).is_multiple_of(every) {
                 world.observe(step, now);
-                let mut inputs = Inputs::new(policy, &world.observation, &history, now);
-                inputs.schedules = Some(&world.schedules);
-                inputs.cap_reading = world.cap_reading.as_ref();
-                let ready = world.observation.ready;
-                inputs.startup = ready.map(|ready| Startup::new(ready, Startup::PROGRESS_DEADLINE, true));
-                let decision = inputs.decide(&mut world.details, |metric, _| forecasts.get(&metric.name)?[step]);
+                let observation = &mut world.observation;
+                observation.follow_schedules(&world.schedules, &history, now);
+                for (metric, result) in policy.metrics.iter().zip(&mut observation.metrics) {
+                    result.forecast = forecasts.get(&metric.name).and_then(|all| all[step]);
+                }
+                let decision = decide(policy, observation, &history, now);
                 (to, history) = (decision.desired, decision.history);
             }
             if step < timeline.counted.start {
@@ -131,13 +132,11 @@ impl Simulation<'_> {
 /// decisions.
 struct World<'a> {
     timeline: &'a Timeline,
-    metrics: Vec<(&'a MetricPolicy, &'a Load)>,
+    metrics: Vec<(&'a MetricPolicy, Option<&'a Load>)>,
     /// The results of the query of `maxReplicasFrom`.
     caps: Option<&'a [Sample]>,
     observation: Observation,
-    details: Details,
     schedules: Schedules,
-    cap_reading: Option<Reading>,
     /// The number of Ready pods. They are the oldest, and come first in the list.
     ready: usize,
 }
@@ -147,33 +146,26 @@ impl<'a> World<'a> {
         let metrics: Vec<_> = policy
             .metrics
             .iter()
-            .filter_map(|metric| Some((metric, loads.get(&metric.name)?)))
+            .map(|metric| (metric, loads.get(&metric.name)))
             .collect();
-        let unread = |(metric, load): &(&MetricPolicy, &Load)| MetricReading {
-            pods: (load.sharing == Sharing::PerPod).then(PodSamples::new),
-            ..MetricReading::one(&metric.name, Reading::Missing { source_proven: false })
+        let unread = |(_, load): &(_, Option<&Load>)| Measured {
+            samples: load
+                .is_some_and(|load| load.sharing == Sharing::PerPod)
+                .then(PodSamples::new),
+            ..Reading::Failed(Failure::of(FailureClass::Internal)).into()
         };
         let observation = Observation {
-            replicas: Replicas::ZERO,
-            ready: None,
             pods: Some(Vec::new()),
-            rollout: None,
-            readings: metrics.iter().map(unread).collect(),
-            clock_skew: None,
-            standing: Standing::Acts,
-        };
-        let details = Details {
+            metrics: metrics.iter().map(unread).collect(),
             would_wake: Some(true),
-            ..Details::default()
+            ..Observation::default()
         };
         Self {
             timeline,
             metrics,
             caps: loads.get(CAP).map(|load| load.totals.as_slice()),
             observation,
-            details,
             schedules: Calendar::new(spec).schedules,
-            cap_reading: None,
             ready: 0,
         }
     }
@@ -191,9 +183,9 @@ impl<'a> World<'a> {
         for gone in pods.drain(count.min(pods.len())..) {
             for samples in self
                 .observation
-                .readings
+                .metrics
                 .iter_mut()
-                .filter_map(|metric| metric.pods.as_mut())
+                .filter_map(|metric| metric.samples.as_mut())
             {
                 samples.remove(&gone.name);
             }
@@ -231,9 +223,9 @@ impl<'a> World<'a> {
             self.ready += 1;
             for samples in self
                 .observation
-                .readings
+                .metrics
                 .iter_mut()
-                .filter_map(|metric| metric.pods.as_mut())
+                .filter_map(|metric| metric.samples.as_mut())
             {
                 samples.insert(
                     pod.name.clone(),
@@ -250,12 +242,14 @@ impl<'a> World<'a> {
     fn observe(&mut self, step: usize, now: Timestamp) {
         let ready = self.start_pods(now);
         self.observation.ready = Some(ready);
-        self.cap_reading = self.caps.map(|caps| match caps[step] {
+        self.observation.startup = Some(Startup::new(ready, Startup::PROGRESS_DEADLINE, true));
+        let cap = self.caps.map(|caps| match caps[step] {
             Sample::Infinite => Reading::Missing { source_proven: false },
             sample => reading(sample, false, || false),
         });
-        self.details.infinite.clear();
-        for ((metric, load), read) in self.metrics.iter().zip(&mut self.observation.readings) {
+        self.observation.cap = cap.and_then(|cap| Cap::after(self.observation.cap, &cap, now));
+        for ((metric, load), read) in self.metrics.iter().zip(&mut self.observation.metrics) {
+            let Some(load) = load else { continue };
             let total = load.totals[step];
             let share = |total: Quantity| total.shared_by(ready.max(Replicas::new(1)));
             let sample = if load.sharing == Sharing::Mean {
@@ -267,10 +261,8 @@ impl<'a> World<'a> {
                 !load.spans.is_zero() && metric.target.is_some_and(|target| target.source() == Source::Query);
             let is_absence_reliable = || !load.is_checked || self.timeline.is_absence_reliable(step, metric.look_back);
             read.reading = reading(sample, has_range && load.is_checked, is_absence_reliable);
-            self.details
-                .infinite
-                .extend((sample == Sample::Infinite).then(|| metric.name.clone()));
-            if let (Sharing::PerPod, Some(samples)) = (load.sharing, &mut read.pods) {
+            read.is_infinite = sample == Sample::Infinite;
+            if let (Sharing::PerPod, Some(samples)) = (load.sharing, &mut read.samples) {
                 let (value, since) = (share(total.number().unwrap_or_default()), now - load.spans);
                 for sample in samples.values_mut() {
                     *sample = PodSample { value, since };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Leave, Work};
-use autoscaler_core::{PartialCause, Quantity, Reading};
+use autoscaler_core::{Quantity, Reading};
 use serde_json::json;
 
 use super::cluster::decisions::load;
@@ -63,7 +63,7 @@ async fn new_leader_does_not_explain_a_leave_with_a_metric_that_blocks_scaling_d
     cluster.take_over();
     let without_the_leaver = Reading::Partial {
         value: Quantity::from_units(100),
-        cause: PartialCause::FewerSeries { now: 2, before: 3 },
+        warning: None,
     };
     for _ in 0..30 {
         cluster.pass(Some(without_the_leaver.clone()), &mut Vec::new()).await;

@@ -136,7 +136,7 @@ fn while_blocked(condition: ConditionType, blocked: &Blocked) -> Verdict {
 }
 
 fn ready(decided: &Decided, summary: &Summary) -> Verdict {
-    if let Some((_, message)) = &decided.fight {
+    if let Some(message) = &decided.fight {
         return Verdict::new(reason::CONTENDED, message.clone());
     }
     let decision = &decided.decision;
@@ -181,7 +181,7 @@ const NO_METRIC_USED: &str = "a minimum or a schedule determines the replicas, s
 fn working_reason(decision: &Decision) -> &'static str {
     if decision.stays_asleep() {
         reason::ASLEEP
-    } else if decision.metrics().len() == 0 && decision.schedule().is_some() {
+    } else if decision.metrics().len() == 0 && decision.trail.schedule.is_some() {
         reason::SCHEDULED
     } else {
         reason::VALID_METRIC_FOUND
@@ -339,7 +339,7 @@ fn scaling_limited(decided: &Decided) -> Verdict {
     if let Some(message) = applied_zero(decided) {
         return Verdict::new(reason::ZERO_REPLICAS_APPLIED, message);
     }
-    if let Some(direction) = decided.fight.as_ref().and_then(|(fight, _)| fight.delays) {
+    if let Some(direction) = decided.decision.trail.fight.and_then(|fight| fight.delays) {
         let reason = match direction {
             Direction::Up => reason::SCALE_UP_LIMIT,
             Direction::Down => reason::SCALE_DOWN_LIMIT,

@@ -61,12 +61,12 @@ fn schedules_valid(planning: &Planning) -> Option<Verdict> {
 /// Returns no condition while a schedule switches the target off, because its metrics then have no value.
 fn forecast_available(decided: &Decided) -> Option<Verdict> {
     let planning = decided.seen.spec.planning.as_ref()?;
-    if !planning.has_forecast || decided.details.scheduled.is_off() {
+    if !planning.has_forecast || decided.observation.scheduled.is_off() {
         return None;
     }
     let reason = match decided.missing_forecasts.first() {
         Some((_, why)) => describe(why).reason,
-        None if decided.details.forecasts.is_empty() => reason::NO_FORECASTABLE_METRIC,
+        None if decided.observation.metrics.iter().all(|it| it.forecast.is_none()) => reason::NO_FORECASTABLE_METRIC,
         None => reason::FORECAST_COMPUTED,
     };
     let parts = decided.seen.spec.policy.metrics.iter().map(|metric| {

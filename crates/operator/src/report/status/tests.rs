@@ -4,8 +4,7 @@ use autoscaler_api::status::MAX_SUMMARY;
 use autoscaler_core::decision::Rescale;
 use autoscaler_core::membership::Operation;
 use autoscaler_core::{
-    Evidence, Failure, FailureClass, MetricReading, Observation, PartialCause, Quantity, Reading, Replicas, Standing,
-    decide,
+    Evidence, Failure, FailureClass, Measured, Observation, Quantity, Reading, Replicas, Standing, decide,
 };
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -98,7 +97,7 @@ fn source_outage_causes_one_event_and_so_does_a_metric_that_blocks_scale_down() 
 
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut two = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
-    let readings = |queue| [("load", fresh("300")), ("queue", queue)];
+    let readings = |queue| [fresh("300"), queue];
     let acted = held(decided_on(&mut two, readings(fresh("300")), at(1)));
     let conditions = after(&two, &acted, at(1)).conditions;
     two.status.report(&[], &conditions);
@@ -113,11 +112,7 @@ fn r4_scaling_limited_names_a_blocking_metric_even_at_max_replicas() {
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut autoscaler = autoscaler(&json!({"maxReplicas": 3, "metrics": [metric("load"), metric("queue")]}));
     let unavailable = Reading::Failed(Failure::of(FailureClass::Unavailable));
-    let acted = held(decided_on(
-        &mut autoscaler,
-        [("load", fresh("900")), ("queue", unavailable)],
-        at(1),
-    ));
+    let acted = held(decided_on(&mut autoscaler, [fresh("900"), unavailable], at(1)));
     let status = after(&autoscaler, &acted, at(1));
     assert_eq!(reason_of(&status, "ScalingLimited"), pair("True", "TooManyReplicas"));
     let limited = status
@@ -331,7 +326,7 @@ fn missing_samples_cause_no_warning_once_the_leaving_member_may_have_stopped(
     autoscaler.membership.current.set(Operation::decode(&record).unwrap());
     let reading = Reading::Partial {
         value: Quantity::from_units(100),
-        cause: PartialCause::FewerSeries { now: 2, before: 3 },
+        warning: None,
     };
     let acted = held(decided(&mut autoscaler, reading, at(1)));
     let status = after(&autoscaler, &acted, at(1));

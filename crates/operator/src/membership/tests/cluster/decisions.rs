@@ -1,8 +1,6 @@
 //! Simulates the decisions of evaluations, without a Prometheus.
 
-use autoscaler_core::{
-    Evidence, Failure, FailureClass, MetricReading, Observation, Policy, Reading, Replicas, Standing,
-};
+use autoscaler_core::{Evidence, Failure, FailureClass, Measured, Observation, Policy, Reading, Replicas};
 
 use super::TestCluster;
 use crate::membership::state::intent::Intent;
@@ -58,18 +56,13 @@ impl TestCluster {
         let now = autoscaler.now(&self.context.clock);
         let policy = &autoscaler.spec.as_ref().unwrap().policy;
         // All other metrics have no series.
-        let others = policy.metrics.iter().filter(|metric| metric.name != "load");
-        let missing = Reading::Missing { source_proven: true };
-        let others = others.map(|metric| MetricReading::one(metric.name.as_str(), missing.clone()));
-        let readings = others.chain([MetricReading::one("load", load)]).collect();
+        let mut metrics = vec![Measured::new(Reading::Missing { source_proven: true }); policy.metrics.len()];
+        metrics[0].reading = load;
         let observation = Observation {
             replicas,
             ready: Some(replicas),
-            pods: None,
-            rollout: None,
-            readings,
-            clock_skew: None,
-            standing: Standing::Acts,
+            metrics,
+            ..Observation::default()
         };
         let at_any_pace = autoscaler.membership.goal().map(|_| policy.at_any_pace());
         let decide = |policy: &Policy| autoscaler_core::decide(policy, &observation, &autoscaler.memory.history, now);

@@ -28,11 +28,7 @@ fn after_steps<const N: usize>(spec: &Value, steps: [(i64, Reading); N]) -> Stat
 fn with_second_metric(queue: Reading) -> Status {
     let metric = |name| json!({"name": name, "prometheus": {"query": name}, "target": {"averageValue": 100}});
     let mut autoscaler = autoscaler(&json!({"metrics": [metric("load"), metric("queue")]}));
-    let acted = held(decided_on(
-        &mut autoscaler,
-        [("load", fresh("300")), ("queue", queue)],
-        at(1),
-    ));
+    let acted = held(decided_on(&mut autoscaler, [fresh("300"), queue], at(1)));
     after(&autoscaler, &acted, at(1))
 }
 
@@ -60,7 +56,7 @@ fn at_zero(min_replicas: u32, reading: Reading) -> Status {
     let mut autoscaler = autoscaler(&json!({"minReplicas": min_replicas}));
     autoscaler.memory.history.last_replicas = Some(Replicas::ZERO);
     autoscaler.memory.history.sleep.since = (min_replicas == 0).then(|| at(0));
-    let acted = held(decided_at(&mut autoscaler, 0, [("load", reading)], at(1)));
+    let acted = held(decided_at(&mut autoscaler, 0, [reading], at(1)));
     after(&autoscaler, &acted, at(1))
 }
 

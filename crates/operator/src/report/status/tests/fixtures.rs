@@ -52,12 +52,12 @@ pub(super) fn target() -> TargetView {
 
 /// Evaluates a target of three replicas with this reading of `load`.
 pub(super) fn decided(autoscaler: &mut Autoscaler, reading: Reading, now: Timestamp) -> Box<Decided> {
-    decided_on(autoscaler, [("load", reading)], now)
+    decided_on(autoscaler, [reading], now)
 }
 
 pub(super) fn decided_on<const N: usize>(
     autoscaler: &mut Autoscaler,
-    readings: [(&str, Reading); N],
+    readings: [Reading; N],
     now: Timestamp,
 ) -> Box<Decided> {
     decided_at(autoscaler, 3, readings, now)
@@ -67,7 +67,7 @@ pub(super) fn decided_on<const N: usize>(
 pub(super) fn decided_at<const N: usize>(
     autoscaler: &mut Autoscaler,
     replicas: u32,
-    readings: [(&str, Reading); N],
+    readings: [Reading; N],
     now: Timestamp,
 ) -> Box<Decided> {
     let spec = autoscaler.spec.clone().unwrap();
@@ -80,13 +80,9 @@ pub(super) fn decided_at<const N: usize>(
     let observation = Observation {
         replicas: Replicas::new(replicas),
         ready: Some(Replicas::new(replicas)),
-        pods: None,
-        rollout: None,
-        readings: readings
-            .map(|(name, reading)| MetricReading::one(name, reading))
-            .to_vec(),
-        clock_skew: None,
+        metrics: readings.map(Measured::new).to_vec(),
         standing,
+        ..Observation::default()
     };
     let decision = decide(&spec.policy, &observation, &autoscaler.memory.history, now);
     autoscaler.memory.history = decision.history.clone();
@@ -114,8 +110,8 @@ pub(super) fn decided_at<const N: usize>(
         decision,
         free: None,
         fight: None,
-        details: autoscaler_core::Details::default(),
-        cap_reading: None,
+        observation: observation.clone(),
+        cap: None,
         missing_forecasts: Vec::new(),
         owned_pods: std::collections::HashMap::new(),
         seen: Box::new(seen),
