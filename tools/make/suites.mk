@@ -4,7 +4,7 @@
 # suites do.
 SERVERS ?= prebuilt
 export TESTKIT_SERVERS = newest
-test-unit test-apiserver test-shared replay-time: export TESTKIT_SERVERS = $(SERVERS)
+test-unit test-apiserver test-shared bench-replay: export TESTKIT_SERVERS = $(SERVERS)
 
 ##@ The two tiers of tests
 
@@ -126,12 +126,6 @@ test-integrations: binaries tool-helm ## Run the operator beside real KEDA, Flag
 	@$(PROGRAMS)/testkit binaries integrations
 	$(IN_OWN_NETWORK) --test-threads 3 --skip self_heal_numbers $(or $(FILTER),integrations:: install::defaults::)
 
-.PHONY: self-heal-numbers
-self-heal-numbers: binaries tool-helm ## Measure for how long Argo CD's self-heal overloads a workload, with the operator and with the HPA
-	@$(call packages,ip git,iproute2 git)
-	@$(PROGRAMS)/testkit binaries argo-cd
-	$(IN_OWN_NETWORK) integrations::self_heal_numbers
-
 .PHONY: test-crash-walk
 test-crash-walk: binaries ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
 	@# The tests also limit how many clusters run at once, so that the machine is not overloaded.
@@ -155,13 +149,6 @@ test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave w
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
 	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
-
-# Prints a table, and also checks the guaranteed times, which the ordinary tests do not.
-.PHONY: membership-numbers
-membership-numbers: binaries ## Measure the guarantees of docs/benchmarks.md with the crash walk, a 5-3-5 cycle and aborts
-	@# The table is printed only if every test has reported its figures.
-	MEMBERSHIP_NUMBERS=1 $(SUITE) --nocapture \
-		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null
 
 .PHONY: test-side-by-side
 test-side-by-side: binaries ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)
@@ -229,13 +216,22 @@ node-packages: ## Install the Debian or Ubuntu packages that real nodes need (co
 
 ##@ Benchmarks, model checking and fuzzing
 
-# Selects runs, such as `series:10000 hpa:200 plain:5000:unready` (tools/bench/src/run.rs); no page is written then.
+# The measurements of docs/benchmarks.md. Each is a target below.
+BENCHMARKS := scale reaction self-heal latency source membership forecast replay
+OF ?= scale
+
+.PHONY: bench $(addprefix bench-,$(BENCHMARKS))
+bench: ## Measure a section of docs/benchmarks.md (Linux; OF=scale|reaction|self-heal|latency|source|membership|forecast|replay)
+	@$(if $(filter-out $(BENCHMARKS),$(OF)),$(error OF must be among: $(BENCHMARKS)))
+	@$(EACH); each $(addprefix bench-,$(OF))
+
+# Selects runs of `scale`, such as `series:10000 hpa:200 plain:5000:unready` (tools/bench/src/run.rs); no page is written then.
 RUNS ?=
 RESULTS := $(BUILT)/bench
 
-# Runs in its own network namespace, because KEDA listens on every address.
-.PHONY: bench
-bench: binaries static ## Benchmark against the HPA and KEDA, and write docs/benchmarks.md (Linux; about an hour plus the builds)
+# Compares with the HPA and KEDA, and writes docs/benchmarks.md (about an hour plus the builds). Runs in its own network
+# namespace, because KEDA listens on every address.
+bench-scale: binaries static
 	@$(call packages,ip,iproute2)
 	@$(PROGRAMS)/bench programs
 	$(MAKE_DIR)/own-network $(PROGRAMS)/bench measure $(STATIC_BINARY) $(RESULTS) $(RUNS)
@@ -244,27 +240,40 @@ ifeq ($(RUNS),)
 	$(PROGRAMS)/bench page $(RESULTS)
 endif
 
-.PHONY: replay-numbers
-replay-numbers: binaries ## Compare the forecast with the HPA on the traces in ../shared/traces, and draw the plots of the docs (about 15 minutes)
+# Measures for how long Argo CD's self-heal overloads a workload, with the operator and with the HPA.
+bench-self-heal: binaries tool-helm
+	@$(call packages,ip git,iproute2 git)
+	@$(PROGRAMS)/testkit binaries argo-cd
+	$(IN_OWN_NETWORK) integrations::self_heal_numbers
+
+# Measures the guarantees of docs/benchmarks.md with the crash walk, a 5-3-5 cycle and aborts.
+# Prints a table, and also checks the guaranteed times, which the ordinary tests do not.
+bench-membership: binaries
+	@# The table is printed only if every test has reported its figures.
+	MEMBERSHIP_NUMBERS=1 $(SUITE) --nocapture \
+		membership::walk:: membership::midway:: membership::five_members | tee >(cat >&2) | grep --count '^promised  ' >/dev/null
+
+# Compares the forecast with the HPA on the traces in ../shared/traces, and draws the plots of the docs (about 15 minutes).
+bench-forecast: binaries
 	$(CARGO) test --locked --release --package kubectl-mas -- --nocapture --ignored replay::numbers::
 	PICTURE=$(abspath docs/replay.svg) $(SUITE) --nocapture plugin::traces::
 
-.PHONY: replay-time
-replay-time: binaries ## Measure a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes; SERVERS=newest)
+# Measures a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes; SERVERS=newest).
+bench-replay: binaries
 	$(CARGO) build --locked --release --package kubectl-mas
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
 
-.PHONY: latency-numbers
-latency-numbers: binaries ## Measure how a latency target follows a step of the load, at real speed (about 25 minutes)
+# Measures how a latency target follows a step of the load, at real speed (about 25 minutes).
+bench-latency: binaries
 	$(SUITE) --nocapture time_of_a_scale_up_on_latency
 
-.PHONY: reaction-numbers
-reaction-numbers: binaries ## Measure how soon the README's autoscaler and the HPA follow a tripled request rate, and test it with rollouts, failed scrapes and late samples
+# Measures how soon the README's autoscaler and the HPA follow a tripled request rate, and tests it with rollouts, failed scrapes and late samples.
+bench-reaction: binaries
 	@# The tests mostly wait, so all run at once. Each of about 900 pods has an exporter with its own port.
 	ulimit -Sn 4096 && $(SUITE) --nocapture --test-threads 3 real::reaction::$(FILTER)
 
-.PHONY: source-numbers
-source-numbers: binaries ## Measure the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes)
+# Measures the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes).
+bench-source: binaries
 	@# One at a time, because one test's operator watches all namespaces.
 	$(SUITE) --nocapture --test-threads 1 data::source_load::$(FILTER)
 

@@ -1,4 +1,4 @@
-//! The load that the operator puts on a real Prometheus, and how namespaces share it. `make source-numbers` prints the
+//! The load that the operator puts on a real Prometheus, and how namespaces share it. `make bench OF=source` prints the
 //! figures, and also runs the tests that take minutes.
 
 use std::sync::Arc;
@@ -161,7 +161,7 @@ async fn samples_of_an_evaluation(env: &mut TestEnv, options: PrometheusOptions)
 }
 
 #[tokio::test]
-#[ignore = "takes 8 minutes: make source-numbers"]
+#[ignore = "takes 8 minutes: make bench OF=source"]
 async fn time_of_fifty_waiting_autoscalers_beside_many_other_scrape_targets() {
     let mut env = TestEnv::new("many-targets").await;
     for workload in 0..WORKLOADS {
@@ -256,7 +256,7 @@ async fn r33_status_advises_a_recording_rule_if_no_piece_fits_the_sample_limit()
 }
 
 #[tokio::test]
-#[ignore = "backfills 13 million samples: make source-numbers"]
+#[ignore = "backfills 13 million samples: make bench OF=source"]
 async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_prometheus() {
     let env = forecasting(5000, PrometheusOptions::default()).await;
     let peak = || {
@@ -280,7 +280,7 @@ async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_promethe
 
 /// One namespace has more slow queries and slow histories than the source has slots.
 #[tokio::test]
-#[ignore = "depends on real timeouts: make source-numbers"]
+#[ignore = "depends on real timeouts: make bench OF=source"]
 async fn time_of_a_neighbors_queries_beside_a_namespace_with_slow_ones() {
     let plane = own_plane().await;
     let busy = TestEnv::on(plane, "busy").await;

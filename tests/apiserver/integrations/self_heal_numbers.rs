@@ -1,5 +1,5 @@
 //! Measures for how long a workload is overloaded while Argo CD's self-heal keeps resetting it, with the operator and
-//! with the HPA. Both have their default settings, and read the same metrics API. `make self-heal-numbers` runs this.
+//! with the HPA. Both have their default settings, and read the same metrics API. `make bench OF=self-heal` runs this.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -79,7 +79,7 @@ async fn measure(plane: &'static ControlPlane, pods: &ReadyPods, kind: &str, met
 }
 
 #[tokio::test]
-#[ignore = "a measurement: make self-heal-numbers"]
+#[ignore = "a measurement: make bench OF=self-heal"]
 async fn r22_overloaded_time_under_self_heal_is_close_to_that_of_the_hpa() {
     let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
     let plane = &*Box::leak(Box::new(plane.unwrap()));

@@ -1,4 +1,4 @@
-//! Measures the guarantees that `docs/benchmarks.md` gives for membership operations. `make membership-numbers`
+//! Measures the guarantees that `docs/benchmarks.md` gives for membership operations. `make bench OF=membership`
 //! prints them as one table, and fails if one is violated. The data comes from a cycle from 5 members to 3 and back,
 //! the crash walk (`walk.rs`), and aborted operations (`midway.rs`).
 //!
@@ -21,7 +21,7 @@
 
 #![expect(
     clippy::print_stdout,
-    reason = "the table is the output of `make membership-numbers`"
+    reason = "the table is the output of `make bench OF=membership`"
 )]
 
 use std::collections::BTreeMap;
@@ -168,7 +168,7 @@ pub(super) fn record_part(part: &'static str, measured: Measured) {
     }
 }
 
-/// Returns the violated guarantees. Only `make membership-numbers` enforces them, because times depend on the machine.
+/// Returns the violated guarantees. Only `make bench OF=membership` enforces them, because times depend on the machine.
 fn violated_guarantees(reports: &BTreeMap<&str, Vec<Measured>>) -> Vec<&'static str> {
     let (cycle, all) = (sum(&reports["cycle"]), sum(reports.values().flatten()));
     let promises = [

@@ -141,7 +141,7 @@ async fn interrupted_run_prints_the_finished_rows() {
 
 /// Measures a replay of 100 HPAs over seven days, each with four pods that follow a daily load, scraped every minute.
 #[tokio::test]
-#[ignore = "a measurement: make replay-time"]
+#[ignore = "a measurement: make bench OF=replay"]
 async fn time_of_a_fleet_replay() {
     let (length, scrape) = (Duration::from_hours(7 * 24), Duration::from_mins(1));
     let (mut options, mut items) = (PrometheusOptions::default(), Vec::new());

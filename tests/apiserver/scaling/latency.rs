@@ -275,7 +275,7 @@ async fn measure((curve, needed, range, pods): (Curve, u32, &str, Pods), checks:
 }
 
 #[tokio::test]
-#[ignore = "takes 25 minutes: make latency-numbers"]
+#[ignore = "takes 25 minutes: make bench OF=latency"]
 async fn time_of_a_scale_up_on_latency() {
     let mut cases = vec![
         (Curve::Linear, 6, "[5m]", Pods::Healthy),
@@ -308,7 +308,7 @@ async fn time_of_a_scale_up_on_latency() {
 }
 
 #[tokio::test]
-#[ignore = "takes 20 minutes: make latency-numbers"]
+#[ignore = "takes 20 minutes: make bench OF=latency"]
 async fn time_of_a_scale_up_on_latency_with_the_guides_manifest() {
     /// The pods, the needed pods and the unready ones for a fifth more load.
     const SMALL_RISE: (u32, u32, u32) = (8, 10, 0);

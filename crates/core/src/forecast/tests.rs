@@ -1,4 +1,4 @@
-//! Tests of the forecast on made-up days (R33). `make replay-numbers` measures it on real load.
+//! Tests of the forecast on made-up days (R33). `make bench OF=forecast` measures it on real load.
 
 use proptest::prelude::*;
 use rstest::rstest;

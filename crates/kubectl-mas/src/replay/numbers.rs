@@ -1,4 +1,4 @@
-//! `make replay-numbers`: compares the forecast with the HPA and with an oracle on the public traces in
+//! `make bench OF=forecast`: compares the forecast with the HPA and with an oracle on the public traces in
 //! `../shared/traces`. It runs the replay's own code. `docs/benchmarks.md` has the method.
 
 use std::path::{Path, PathBuf};
@@ -289,7 +289,7 @@ fn draw(Results { name, curves, .. }: &Results, file: &Path) {
 }
 
 #[test]
-#[ignore = "needs ../shared, and takes minutes: make replay-numbers"]
+#[ignore = "needs ../shared, and takes minutes: make bench OF=forecast"]
 fn shared_inputs_forecast_saves_pod_hours_on_daily_traces() {
     let titles = ["tuned HPA", "forecast", "oracle"].map(|title| format!("{title:>23}   "));
     println!(

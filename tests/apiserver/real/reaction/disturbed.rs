@@ -163,7 +163,7 @@ fn print_and_assert(title: &str, outcomes: &[Outcome], is_right: impl Fn(&Outcom
 }
 
 #[tokio::test]
-#[ignore = "takes a quarter of an hour: make reaction-numbers"]
+#[ignore = "takes a quarter of an hour: make bench OF=reaction"]
 async fn r2_readme_autoscaler_keeps_its_count_through_rollouts_and_failed_scrapes() {
     let monitored = MonitoredNamespace::start(None).await;
     let situations = [Situation::Rollouts, Situation::FailedScrapes, Situation::HalvedLoad];
@@ -177,7 +177,7 @@ async fn r2_readme_autoscaler_keeps_its_count_through_rollouts_and_failed_scrape
 }
 
 #[tokio::test]
-#[ignore = "takes a quarter of an hour: make reaction-numbers"]
+#[ignore = "takes a quarter of an hour: make bench OF=reaction"]
 async fn r2_readme_autoscaler_with_late_samples_follows_the_load_or_names_the_delay() {
     let delay = Duration::from_secs(90);
     let monitored = MonitoredNamespace::start(Some(delay)).await;

@@ -128,7 +128,7 @@ fn times(outcomes: &[Outcome]) -> String {
 }
 
 #[tokio::test]
-#[ignore = "takes a quarter of an hour: make reaction-numbers"]
+#[ignore = "takes a quarter of an hour: make bench OF=reaction"]
 async fn time_of_a_scale_up_on_a_tripled_request_rate() {
     let cases = [
         Case::new("5m", 15, None),
