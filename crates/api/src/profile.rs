@@ -15,6 +15,7 @@ pub mod times;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
@@ -25,6 +26,7 @@ pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_STEPS, MAX_TEMPLATE};
 
 /// How the operator queries the members of one kind of cluster, and how it removes a member.
+#[skip_serializing_none]
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -67,20 +69,17 @@ pub struct ProfileSpec {
 
     /// The queries for the state of a member that is leaving or joining. Default: none. Without them, the operator
     /// considers a member free of clients only once it has stopped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectQuestions>,
 
     /// Additional conditions that must be true before a member leaves. Default: none. The operator always checks that
     /// all pods are Ready, all members agree and are healthy, a quorum remains, no rollout is in progress, and the
     /// PodDisruptionBudgets allow a disruption.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(with = "Vec<ProfileGate>", length(max = MAX_STEPS))]
     pub gates: Option<Vec<ProfileGate>>,
 
     /// The steps that make a member leave, in this order. Default: none. Without steps, the operator only waits until
     /// the `drained` query returns true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(with = "Vec<ProfileStep>", length(max = MAX_STEPS))]
     pub drain: Option<Vec<ProfileStep>>,
@@ -92,18 +91,15 @@ pub struct ProfileSpec {
     /// A query that measures the progress of a drain. It goes to the leaving member or to Prometheus, and returns a
     /// number that changes while the member leaves. The number must be 0 for a member without data. If it stays the
     /// same for times.stallSeconds, the drain counts as stuck. Default: only completed steps count as progress.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Question>,
 
     /// The request that makes the other members forget a member. It is sent if they still list a member whose pod is
     /// gone. Default: none. The other members must then forget that member by themselves, or a user must remove it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forget: Option<Act>,
 
     /// The allowed member counts. The operator rounds the desired replicas up to an allowed count. If that would exceed
     /// maxReplicas, it rounds down instead. During scaling, the cluster briefly passes through the counts in between.
     /// Default: any count.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sizes: Option<SizeRule>,
 
     /// How many members must remain. Default Majority.
@@ -113,26 +109,23 @@ pub struct ProfileSpec {
     /// Majority: the cluster needs more than half of its members. If there are only two, none can leave.
     ///
     /// MajorityOrOne: like Majority, but one of two members can leave.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "QuorumRule")]
     pub quorum: Option<QuorumRule>,
 
     /// The timeouts and delays of membership operations.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<ProfileTimes>,
 
     /// The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<RebalanceRequests>,
 
     /// Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests
     /// of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if
     /// clients remain. Default: no such step.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub move_clients: Option<MoveClients>,
 }
 
 /// The name of a member, and how the operator reaches it.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberAccess {
@@ -150,16 +143,13 @@ pub struct MemberAccess {
     /// Name of the container in which the member runs. The member counts as stopped when this container is not running
     /// and the port refuses connections. If the name is omitted or matches no container, the operator checks all
     /// containers of the pod.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_METRIC_NAME))]
     pub container: Option<String>,
 
     /// A secret that the operator sends with each request. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential: Option<CredentialRule>,
 
     /// Certificates for HTTPS requests. Default: none, so the operator uses HTTP.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsRule>,
 }
 
@@ -222,19 +212,18 @@ pub struct MembershipQuestions {
 }
 
 /// The queries for the state of a member that is leaving or joining.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct SubjectQuestions {
     /// The query that shows whether the member has no clients (or no data) left. Without this field, the operator
     /// removes the pod of a member that has left only after the member has stopped.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<Question>,
 
     /// The queries that show whether a commit (a step that cannot be undone) has begun to take effect on the member.
     /// The member counts as leaving if any result is true, and as not leaving if all are false. Without this field, the
     /// operator always assumes that a commit may have taken effect. Required if a step has commits: true and is not
     /// repeatable.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(with = "Vec<Question>", length(max = MAX_STEPS))]
     pub leaving: Option<Vec<Question>>,
@@ -242,7 +231,6 @@ pub struct SubjectQuestions {
     /// Whether the operator may remove the pod of an idle member although the pod is Ready. Set it to true only if the
     /// member merely forwards requests, so that its clients lose nothing when it stops. It requires the `idle` field.
     /// Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub may_stay_ready: Option<bool>,
 }
 

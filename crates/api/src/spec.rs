@@ -20,6 +20,7 @@ mod source;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::behavior::*;
 pub use self::metric::*;
@@ -35,6 +36,7 @@ use crate::limits::{MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::status::Status;
 
 /// The workload to scale, its replica limits, and the metrics to scale on.
+#[skip_serializing_none]
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -246,16 +248,13 @@ pub struct Spec {
     ///
     /// Default for scaling up: at most 4 pods or 100 percent in 15 seconds, whichever is more. Default for scaling
     /// down: only after the metrics have recommended fewer replicas for 300 seconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior: Option<Behavior>,
 
     /// How long to wait after each change of the replica count. Default: no cooldown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cooldown: Option<Cooldown>,
 
     /// A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the
     /// target keeps its current replicas.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<Fallback>,
 
     /// Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member
@@ -265,12 +264,10 @@ pub struct Spec {
     /// Editing this field aborts a leave or join that is in progress, if that is still possible.
     ///
     /// Example: `{profileName: vernemq}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
 
     /// The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast uses it to compare the same time
     /// of day across daylight saving changes, and defaults to UTC.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_TIME))]
     pub time_zone: Option<String>,
 
@@ -287,37 +284,31 @@ pub struct Spec {
     /// Adds replicas before a load that repeats daily, so that they are Ready when it arrives. The forecast uses the
     /// last seven days of each query that has target.averageValue, and neither perPod nor series. It never lowers the
     /// replica count. Use kubectl mas replay --suggest to find out whether it suits your load.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forecast: Option<Forecast>,
 
     /// Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest
     /// wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see
     /// docs/guide/busy-pods.md. Cannot be combined with membership.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub busy_pods: Option<BusyPods>,
 
     /// Caps what the metrics and the forecast recommend, for example at the number of Kafka partitions. The cap applies
     /// before the stabilization window, and never goes below minReplicas or a scheduled minimum.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_replicas_from: Option<MaxReplicasFrom>,
 
     /// Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in
     /// drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number,
     /// and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<Queue>,
 
     /// Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the
     /// queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values.
     /// Set Disabled if the source rejects the queries of the data checks. Default Enabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DataChecks")]
     pub data_checks: Option<DataChecks>,
 
     /// Whether the operator leaves the target alone if another controller owns it and has set its replica count. Set
     /// Disabled if that owner sets only the initial count, as Flagger does with an autoscalerRef. If the owner keeps
     /// reverting the operator's changes, the operator reports Contended, and only scales up. Default Enabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "OwnerCheck")]
     pub owner_check: Option<OwnerCheck>,
 
@@ -326,13 +317,11 @@ pub struct Spec {
     /// the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes
     /// the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See
     /// docs/guide/vernemq.md. Default: only the clients of a leaving member are moved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<Rebalance>,
 
     /// Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for that condition. So with
     /// RequireMetrics, a Prometheus outage or a new service without series fails the application's release. Scaling is
     /// the same with both values. Default IgnoreMetrics.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ReadyPolicy")]
     pub ready_policy: Option<ReadyPolicy>,
 }

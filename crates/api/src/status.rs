@@ -15,6 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::summary::{Summary, without_members, without_repeats};
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
@@ -244,39 +245,37 @@ pub struct Status {
 }
 
 /// The times of past rebalances, from which the operator tells whether another one is due.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct RebalanceStatus {
     /// When the last rebalance began, if it has ended and no leave was aborted since. Another one is due if this field
     /// is missing, or if a member has started since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub last_time: Option<Time>,
     /// When the last rebalance began that a member's restart had caused. Restarts cause at most one an hour.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub last_time_after_restart: Option<Time>,
 }
 
 /// The last reset of the replica count by another writer.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplicasReset {
     /// When the operator found the reset.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub last_time: Option<Time>,
     /// The replica count that the other writer set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub replicas: Option<i32>,
     /// If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub repeated_until: Option<Time>,
 }
 
 /// The last reading of one metric.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricStatus {
@@ -286,17 +285,14 @@ pub struct MetricStatus {
 
     /// The forecast of the query's result, as a quantity: the highest total that is expected until a new pod would be
     /// Ready, including the margin. Absent if the metric has no forecast.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub prediction: Option<String>,
 
     /// The median error of the forecasts of the last two hours, as a quantity. The forecast adds it as a margin.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub prediction_error: Option<String>,
 
     /// Replicas that this metric alone recommends, without its forecast. Absent if the metric could not be read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposal: Option<i32>,
 
     /// The quality of the reading. Fresh means that the value can be trusted. Otherwise: Stale, Missing, NotANumber,
@@ -306,19 +302,16 @@ pub struct MetricStatus {
 
     /// What is wrong with the reading or with the query. Examples: the query timed out, or the operator cannot check
     /// the age and coverage of the series.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_METRIC_REASON))]
     pub reason: Option<String>,
 
     /// Since when the reading has been in this state. For a Fresh reading: since when the data of some pods has been
     /// missing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub since: Option<Time>,
 
     /// The target value of the metric, as a quantity. Absent if this version of the operator does not know this kind of
     /// metric.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub target: Option<String>,
 
@@ -329,29 +322,26 @@ pub struct MetricStatus {
     /// AverageValue: the result divided by the replicas. With perPod, the average of the measured pods.
     ///
     /// Utilization: the pods' usage, in percent of their requests.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub target_type: Option<String>,
 
     /// The metric's current value, as a quantity. With AverageValue it is already divided by the replicas. With perPod
     /// it is the average of the measured pods. Absent if there is no value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub value: Option<String>,
 }
 
 /// The membership operation in progress. The operator continues it from the `record` field. The other fields are for
 /// users.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct OperationStatus {
     /// When the operation began.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub began: Option<Time>,
 
     /// What the operator is doing and what it is waiting for, in one sentence.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_DOING))]
     pub doing: Option<String>,
 
@@ -374,7 +364,6 @@ pub struct OperationStatus {
 
     /// The profile with which the operation began. The operation keeps it, even if the profile is edited or the
     /// operator is upgraded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_STORED_PROFILE))]
     pub profile: Option<String>,
 
@@ -384,34 +373,30 @@ pub struct OperationStatus {
     pub record: String,
 
     /// When this phase began or, in the step `move`, when its progress was last recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub since: Option<Time>,
 }
 
 /// The state that the operator keeps between membership operations.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipStatus {
     /// When the last scale-down was aborted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub aborted_at: Option<Time>,
 
     /// Generation of the spec when the last scale-down was aborted. After an edit of the spec, the next scale-down can
     /// begin.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aborted_generation: Option<i64>,
 
     /// How many scale-downs in a row were aborted. After three, the operator starts no more until a user edits the spec
     /// or sets the annotation metricautoscaler.dev/retry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub aborts: Option<i32>,
 
     /// The member count when all members last agreed on the member list. A member that is being removed does not count.
     /// If the target has fewer replicas than this, members were removed without a drain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<i32>,
 
     /// The member names in the annotation metricautoscaler.dev/forget that the operator has already processed. It
@@ -422,16 +407,13 @@ pub struct MembershipStatus {
     pub forgotten: Vec<String>,
 
     /// The replica count that the operator is scaling to, one member at a time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<i32>,
 
     /// The ID of the last operation, for the annotation metricautoscaler.dev/retry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub last_id: Option<String>,
 
     /// When and how the last operation ended. An aborted leave stays in it for as long as abortedAt is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_DOING))]
     pub last_result: Option<String>,
 

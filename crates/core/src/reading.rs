@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use jiff::SignedDuration;
+use strum::{IntoStaticStr, VariantArray};
 
 use crate::Quantity;
 
@@ -116,7 +117,8 @@ impl Failure {
 
 /// The class of a failure. Messages for users show the class and the HTTP status, but never a response body, because a
 /// body may contain sensitive data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
 pub enum FailureClass {
     /// No source is configured (`--prometheus-url` is unset).
     SourceNotConfigured,
@@ -150,47 +152,14 @@ pub enum FailureClass {
 }
 
 impl FailureClass {
-    /// All failure classes.
-    pub const ALL: [Self; 14] = [
-        Self::SourceNotConfigured,
-        Self::Unreachable,
-        Self::Timeout,
-        Self::Unauthorized,
-        Self::BadQuery,
-        Self::Execution,
-        Self::Unavailable,
-        Self::HttpStatus,
-        Self::MalformedAnswer,
-        Self::AnswerTooLarge,
-        Self::WrongResultType,
-        Self::PodsUnknown,
-        Self::UnknownMetricKind,
-        Self::Internal,
-    ];
-
     /// Returns whether the source was down, so that it may also have missed scrapes.
     pub const fn is_absence(self) -> bool {
         matches!(self, Self::Unreachable | Self::Unavailable)
     }
 
     /// Returns the stable name used in metric labels.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::SourceNotConfigured => "source_not_configured",
-            Self::Unreachable => "unreachable",
-            Self::Timeout => "timeout",
-            Self::Unauthorized => "unauthorized",
-            Self::BadQuery => "bad_query",
-            Self::Execution => "execution",
-            Self::Unavailable => "unavailable",
-            Self::HttpStatus => "http_status",
-            Self::MalformedAnswer => "malformed_answer",
-            Self::AnswerTooLarge => "answer_too_large",
-            Self::WrongResultType => "wrong_result_type",
-            Self::PodsUnknown => "pods_unknown",
-            Self::UnknownMetricKind => "unknown_metric_kind",
-            Self::Internal => "internal",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 
     /// Returns a description for users, worded to follow a colon.
@@ -215,7 +184,7 @@ impl FailureClass {
 }
 
 /// The quality of a reading, without its data. Its name is stable enough for a metric label.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 pub enum ReadingClass {
     /// See [`Reading::Fresh`].
     Fresh,
@@ -235,16 +204,8 @@ pub enum ReadingClass {
 
 impl ReadingClass {
     /// Returns the stable name used in metric labels and in the status.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Fresh => "Fresh",
-            Self::Stale => "Stale",
-            Self::Missing => "Missing",
-            Self::NotANumber => "NotANumber",
-            Self::TooMany => "TooMany",
-            Self::Partial => "Partial",
-            Self::Failed => "Failed",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -323,23 +284,13 @@ impl Reading {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
-    use super::FailureClass;
-
-    #[test]
-    fn each_failure_class_has_a_unique_snake_case_label() {
-        let labels: BTreeSet<&str> = FailureClass::ALL.into_iter().map(FailureClass::as_str).collect();
-        assert_eq!(labels.len(), FailureClass::ALL.len());
-        for label in labels {
-            let is_snake_case = label.chars().all(|c| c.is_ascii_lowercase() || c == '_');
-            assert!(is_snake_case && !label.is_empty(), "{label:?}");
-        }
-    }
+    use super::*;
 
     #[test]
     fn failure_descriptions_match_the_snapshot() {
-        let lines = FailureClass::ALL.map(|class| format!("{}: {}", class.as_str(), class.describe()));
-        insta::assert_snapshot!(lines.join("\n"));
+        let lines = FailureClass::VARIANTS
+            .iter()
+            .map(|class| format!("{}: {}", class.as_str(), class.describe()));
+        insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"));
     }
 }

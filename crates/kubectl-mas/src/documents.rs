@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use autoscaler_promql::user_input;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use serde_saphyr::DuplicateKeyPolicy;
@@ -43,17 +44,8 @@ pub(crate) fn read(path: &Path) -> Result<String> {
 
 /// Decodes UTF-8 or UTF-16 (which PowerShell's `>` writes), and normalizes line endings.
 fn decode(bytes: &[u8]) -> Result<String> {
-    let wide = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16(&units).ok()
-    };
-    let text = match bytes {
-        [0xff, 0xfe, ..] => wide(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => wide(u16::from_be_bytes),
-        _ => String::from_utf8(bytes.to_vec()).ok(),
-    };
-    let text = text.context("it is neither UTF-8 nor UTF-16")?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+    let text = user_input::decoded(bytes).context("it is neither UTF-8 nor UTF-16")?;
+    Ok(text.replace("\r\n", "\n"))
 }
 
 /// Splits the text at `---` markers without losing any of it. Like kubectl, it splits before parsing, so that a broken

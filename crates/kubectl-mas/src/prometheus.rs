@@ -70,8 +70,10 @@ pub(crate) struct Server {
 impl Server {
     /// Returns whether a URL in a manifest of this namespace leads to this server.
     pub(crate) fn has_url(&self, url: &str, namespace: &str) -> bool {
-        let (host, path) = split_url(url);
-        let is_given = (host, path) == split_url(&self.address) && self.services.is_empty();
+        let Some((host, path)) = &split_url(url) else {
+            return false;
+        };
+        let is_given = split_url(url) == split_url(&self.address) && self.services.is_empty();
         is_given
             || self
                 .services

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, Error, Result, bail, ensure};
 use autoscaler_core::queue::QueuePart;
+use json_patch::jsonptr::Pointer;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -134,12 +135,18 @@ impl Serialize for Setting {
 
 /// Converts a JSON pointer to a field path, such as `spec.metrics[0].target`.
 pub(crate) fn field(pointer: &str) -> String {
-    let step = |step: &str| match step.parse::<usize>() {
+    let step = |step: String| match step.parse::<usize>() {
         Ok(index) => format!("[{index}]"),
-        Err(_) => format!(".{}", step.replace("~1", "/").replace("~0", "~")),
+        Err(_) => format!(".{step}"),
     };
-    let steps: String = pointer.split('/').skip(1).map(step).collect();
-    steps.trim_start_matches('.').to_owned()
+    let path: String = steps(pointer).into_iter().map(step).collect();
+    path.trim_start_matches('.').to_owned()
+}
+
+/// Returns the field names and indices of a JSON pointer.
+pub(crate) fn steps(pointer: &str) -> Vec<String> {
+    let tokens = Pointer::parse(pointer).into_iter().flat_map(Pointer::tokens);
+    tokens.map(|token| token.decoded().into_owned()).collect()
 }
 
 /// Converts a field path to a JSON pointer.

@@ -1,5 +1,7 @@
 //! Formats text and numbers for terminals, YAML comments and shell commands.
 
+use url::{Position, Url};
+
 /// Replaces each sequence of whitespace and control characters with one space. Such characters could end a YAML comment
 /// or control the terminal.
 pub(crate) fn one_line(text: &str) -> String {
@@ -10,12 +12,7 @@ pub(crate) fn one_line(text: &str) -> String {
 
 /// Quotes the text as one shell word, if it needs quotes.
 pub(crate) fn quoted(text: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-=/".contains(&byte);
-    if !text.is_empty() && text.bytes().all(is_plain) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', r"'\''"))
-    }
+    shlex::try_quote(text).unwrap_or_default().into_owned()
 }
 
 /// Formats a number with about three significant digits. Never drops digits before the decimal point.
@@ -88,15 +85,10 @@ pub(crate) fn yaml(value: &serde_json::Value) -> String {
 }
 
 /// Returns the host with its port, and the path of a URL. The path can select a tenant. Credentials are left out.
-pub(crate) fn split_url(url: &str) -> (&str, &str) {
-    let rest = url.trim().split_once("://").map_or(url.trim(), |(_, rest)| rest);
-    let rest = rest
-        .rsplit('@')
-        .next()
-        .and_then(|rest| rest.split(['?', '#']).next())
-        .unwrap_or_default();
-    rest.split_once('/')
-        .map_or((rest, ""), |(host, path)| (host, path.trim_matches('/')))
+pub(crate) fn split_url(url: &str) -> Option<(String, String)> {
+    let url = Url::parse(url).ok().filter(Url::has_host)?;
+    let host = &url[Position::BeforeHost..Position::AfterPort];
+    Some((host.to_owned(), url.path().trim_matches('/').to_owned()))
 }
 
 #[cfg(test)]

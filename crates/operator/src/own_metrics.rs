@@ -20,6 +20,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
+use strum::VariantNames;
 
 use self::labels::{ByDecision, ByKind, ByOperation, ByOutcome, ByQuery, ByRequest, ByVerb};
 pub(crate) use self::labels::{EvaluationOutcome, EventOutcome, ScaleWriteOutcome};
@@ -68,7 +69,7 @@ impl Metrics {
     /// Creates the metrics and the registry that exposes them. The clock skew is read from `clock` at each scrape.
     pub(crate) fn new(clock: &Clock) -> (Self, Registry) {
         let metrics = Self {
-            evaluations: by_outcome(EvaluationOutcome::ALL.map(EvaluationOutcome::as_str)),
+            evaluations: by_outcome(EvaluationOutcome::VARIANTS),
             evaluation_lateness: histogram(),
             evaluation_duration: histogram(),
             queries: Family::default(),
@@ -76,10 +77,10 @@ impl Metrics {
             queries_shared: Family::default(),
             sources_outdated: Gauge::default(),
             decisions: from_zero(ByDecision::unlimited()),
-            scale_writes: by_outcome(ScaleWriteOutcome::ALL.map(ScaleWriteOutcome::as_str)),
+            scale_writes: by_outcome(ScaleWriteOutcome::VARIANTS),
             unexpected_pod_removals: Counter::default(),
             status_writes: Family::default(),
-            events: by_outcome(EventOutcome::ALL.map(EventOutcome::as_str)),
+            events: by_outcome(EventOutcome::VARIANTS),
             operations: from_zero([ByOperation::done()]),
             operation_stalls: Counter::default(),
             proof_to_patch: histogram(),
@@ -104,7 +105,7 @@ impl Metrics {
 
     /// Records a finished evaluation. `lateness` is how long after its scheduled time it started.
     pub(crate) fn evaluated(&self, outcome: EvaluationOutcome, lateness: Duration, took: Duration) {
-        count(&self.evaluations, outcome.as_str());
+        count(&self.evaluations, outcome.into());
         self.evaluation_lateness.observe(lateness.as_secs_f64());
         self.evaluation_duration.observe(took.as_secs_f64());
     }
@@ -130,7 +131,7 @@ impl Metrics {
 
     /// Counts an attempt to change a target's replicas.
     pub(crate) fn scale_write(&self, outcome: ScaleWriteOutcome) {
-        count(&self.scale_writes, outcome.as_str());
+        count(&self.scale_writes, outcome.into());
     }
 
     /// Counts the pods that a scale-down has removed although the operator had predicted other pods.
@@ -145,7 +146,7 @@ impl Metrics {
 
     /// Counts a Kubernetes event by outcome.
     pub(crate) fn event(&self, outcome: EventOutcome) {
-        count(&self.events, outcome.as_str());
+        count(&self.events, outcome.into());
     }
 
     /// Counts a finished membership operation.
@@ -382,8 +383,8 @@ where
     family
 }
 
-fn by_outcome<const N: usize>(outcomes: [&'static str; N]) -> Family<ByOutcome, Counter> {
-    from_zero(outcomes.map(|outcome| ByOutcome { outcome }))
+fn by_outcome(outcomes: &[&'static str]) -> Family<ByOutcome, Counter> {
+    from_zero(outcomes.iter().map(|outcome| ByOutcome { outcome }))
 }
 
 fn count(family: &Family<ByOutcome, Counter>, outcome: &'static str) {

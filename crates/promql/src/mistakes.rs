@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use autoscaler_core::{RangeAdvice, TargetKind};
 use jiff::SignedDuration;
+use strum::IntoStaticStr;
 
 use self::conditions::Condition;
 use crate::metric_names::{QUEUES, has_word, is_duration, is_queue_length, is_ratio, is_response_time};
@@ -24,7 +25,7 @@ pub fn ignored_rules(list: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The kind of a mistake.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 pub enum MistakeKind {
     /// A counter without a rate.
     CounterWithoutRate,
@@ -38,13 +39,8 @@ pub enum MistakeKind {
 
 impl MistakeKind {
     /// Returns the name of the rule of `lint` that reports this mistake, which also silences it.
-    pub const fn rule(self) -> &'static str {
-        match self {
-            Self::CounterWithoutRate => "CounterWithoutRate",
-            Self::ValueForQueue => "ValueForQueue",
-            Self::UnreachableTarget => "UnreachableTarget",
-            Self::AbortsLeave => "AbortsLeave",
-        }
+    pub fn rule(self) -> &'static str {
+        self.into()
     }
 }
 

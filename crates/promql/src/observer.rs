@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use autoscaler_core::FailureClass;
+use strum::IntoStaticStr;
 
 /// A recorder of request metrics. It is called on the request path, so it must not block.
 pub trait Observer: Send + Sync + Debug {
@@ -16,13 +17,15 @@ pub trait Observer: Send + Sync + Debug {
 }
 
 /// The purpose of a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum RequestKind {
     /// A user's query.
     Query,
     /// A probe of the sample age, coverage or scrape targets of one selector (R1, R2, R4).
     Probe,
     /// A probe of the last hours, whose response is reused (R1).
+    #[strum(serialize = "probe")]
     PastProbe,
     /// A request that checks whether the source has `up` series. A missing result counts as no load only if it does
     /// (R4).
@@ -35,14 +38,8 @@ pub enum RequestKind {
 
 impl RequestKind {
     /// Returns the label value that the operator's own metrics use for this kind. The values must stay stable.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Query => "query",
-            Self::Probe | Self::PastProbe => "probe",
-            Self::Proof => "proof",
-            Self::History => "history",
-            Self::Timing => "timing",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -59,7 +56,7 @@ pub enum Outcome {
 
 impl Outcome {
     /// Returns the label value that the operator's own metrics use for this outcome. The values must stay stable.
-    pub const fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Answered => "answered",
             Self::Failed(class) => class.as_str(),

@@ -6,6 +6,10 @@
 
 use std::borrow::Cow;
 
+use encoding_rs::UTF_8;
+
+const NOT_TEXT: &str = "it does not hold text: save it as UTF-8";
+
 /// Trims whitespace, line breaks and a byte order mark. Also removes a pair of enclosing quotes, unless the text has
 /// the same quote inside.
 pub fn bare(text: &str) -> &str {
@@ -47,26 +51,13 @@ pub fn pairs(text: &str) -> Vec<(String, String)> {
 /// Decodes a file as UTF-8, or as UTF-16 if it begins with a UTF-16 byte order mark. Files saved on Windows can have
 /// one.
 pub fn decoded(content: &[u8]) -> Option<Cow<'_, str>> {
-    let utf_16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let (units, rest) = bytes.as_chunks();
-        let units: Vec<u16> = units.iter().copied().map(unit).collect();
-        String::from_utf16(&units)
-            .ok()
-            .filter(|_| rest.is_empty())
-            .map(Cow::Owned)
-    };
-    match content {
-        [0xff, 0xfe, text @ ..] => utf_16(text, u16::from_le_bytes),
-        [0xfe, 0xff, text @ ..] => utf_16(text, u16::from_be_bytes),
-        text => str::from_utf8(text).ok().map(Cow::Borrowed),
-    }
+    let (text, _, has_errors) = UTF_8.decode(content);
+    (!has_errors).then_some(text)
 }
 
-/// Returns a header's value from the content of a file. Content in an unknown encoding is only trimmed.
+/// Returns a header's value from the content of a file.
 pub fn credential(header: &str, content: &[u8]) -> Result<Vec<u8>, &'static str> {
-    let Some(text) = decoded(content) else {
-        return Ok(content.trim_ascii().to_vec());
-    };
+    let text = decoded(content).ok_or(NOT_TEXT)?;
     let value = without_name(header, &text);
     flaw(header, value).map_or_else(|| Ok(value.as_bytes().to_vec()), Err)
 }
@@ -90,7 +81,7 @@ pub fn flaw(header: &str, value: &str) -> Option<&'static str> {
 
 /// Extracts the bearer token from the content of a file.
 pub fn token(content: &[u8]) -> Result<String, &'static str> {
-    let text = decoded(content).ok_or("it does not hold text")?;
+    let text = decoded(content).ok_or(NOT_TEXT)?;
     let value = without_name("authorization", &text);
     let (scheme, token) = value.split_once(char::is_whitespace).unwrap_or(("", value));
     let token = token.trim();
@@ -111,7 +102,7 @@ pub fn token(content: &[u8]) -> Result<String, &'static str> {
 /// Returns the PEM text of a file, without the indentation that it has when copied from YAML.
 pub fn pem(content: &[u8]) -> Result<String, &'static str> {
     // A bundle may have text in any encoding between its certificates.
-    let text = decoded(content).unwrap_or_else(|| String::from_utf8_lossy(content));
+    let (text, ..) = UTF_8.decode(content);
     if bare(&text).starts_with("LS0tLS1CRUdJTi") {
         return Err(ENCODED_TWICE);
     }
@@ -201,7 +192,7 @@ mod tests {
                 "{content:?}"
             );
         }
-        assert_eq!(read(b"Latin-1 \xe9\r\n").as_deref(), Ok(&b"Latin-1 \xe9"[..]));
+        assert_eq!(read(b"Latin-1 \xe9\r\n"), Err(NOT_TEXT));
         assert!(read(b"Basic user:password").unwrap_err().contains("base64"));
     }
 

@@ -3,11 +3,13 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{HttpRequest, NAME_MESSAGE, NAME_RULE, Question};
 use crate::limits::{MAX_ACT_SECONDS, MAX_EXPRESSION, MAX_METRIC_NAME};
 
 /// One step that makes a member leave.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!(has(self.commits) && self.commits && has(self.undo))")
@@ -20,12 +22,10 @@ pub struct ProfileStep {
 
     /// Whether the step cannot be undone. Once the operator has recorded that it will send this step, the leave can no
     /// longer be aborted, unless there is proof that the member has not begun to leave. Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commits: Option<bool>,
 
     /// Whether the operator may repeat the step until it knows that the step is done. Default false: the operator sends
     /// the step only once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeatable: Option<bool>,
 
     /// The query that shows whether the step is done. The response to the step's own request does not count as proof.
@@ -36,7 +36,6 @@ pub struct ProfileStep {
     pub act: Act,
 
     /// How the step is undone. Default: there is nothing to undo.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<StepUndo>,
 }
 
@@ -62,6 +61,7 @@ pub struct StepUndo {
 
 /// A request that changes a member's state. Its response is shown to users. It can prove that the request was rejected,
 /// but never that it succeeded.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Act {
@@ -77,7 +77,6 @@ pub struct Act {
     /// Sends the request once for each item of a list. The operator first gets this list from the same member. The
     /// request can use the variables item.FIELD, or item if the items are strings. If the list is empty, nothing is
     /// sent. Default: the request is sent once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_each: Option<ForEach>,
 
     /// The HTTP request to send.
@@ -85,20 +84,17 @@ pub struct Act {
 
     /// An expression that is true if the response is as expected. It can use the variables json and status. Default:
     /// any HTTP status from 200 to 299.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_EXPRESSION))]
     pub ok_when: Option<String>,
 
     /// An expression that is true if the member has certainly not carried out the request. It can use the variables
     /// json and status. If it is true, the operation is aborted, provided that this is still possible. Default: the
     /// operator never treats a response as a rejection.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_EXPRESSION))]
     pub refused_when: Option<String>,
 
     /// Seconds that the operator waits for the response: 1 to 60, default 10. The request can still take effect after
     /// that, for up to times.inFlightSeconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_ACT_SECONDS))]
     pub timeout_seconds: Option<i32>,
 }

@@ -3,10 +3,12 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_EXPRESSION, MAX_QUERY, MAX_QUERY_PARTS, MAX_TEMPLATE};
 
 /// A query, and the expression that evaluates its response. A missing or unreadable response never counts as true.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.http) || !has(self.promql)").message("set either http or promql, not both"))]
@@ -21,18 +23,15 @@ pub struct Question {
     /// EachSurvivor: every other member.
     ///
     /// EachMember: every member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Asked")]
     pub of: Option<Asked>,
 
     /// The request to the member. The expression reads the response from the variables json and status. Default: no
     /// request. The expression then reads the variable `members`, the member list that the queried member reports.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpRequest>,
 
     /// A template for a PromQL query that returns one number. The expression reads the number from the variable
     /// `value`. This field is allowed only in gates and progress.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub promql: Option<String>,
 
@@ -55,11 +54,11 @@ pub enum Asked {
 }
 
 /// One HTTP request to a member, at the IP of its pod.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct HttpRequest {
     /// The HTTP method. Default GET.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "HttpMethod")]
     pub method: Option<HttpMethod>,
 
@@ -68,13 +67,11 @@ pub struct HttpRequest {
     pub path: String,
 
     /// The URL query parameters. They are sent in this order.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(with = "Vec<QueryPart>", length(max = MAX_QUERY_PARTS))]
     pub query: Option<Vec<QueryPart>>,
 
     /// A template for the JSON body. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_TEMPLATE))]
     pub body: Option<String>,
 }

@@ -8,6 +8,7 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 
@@ -59,44 +60,38 @@ pub enum QuorumRule {
 }
 
 /// The timeouts and delays of membership operations.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ProfileTimes {
     /// Seconds until a change is known to every member: 1 to 86400, default 30.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub gossip_seconds: Option<i32>,
 
     /// Seconds without progress after which a step counts as stuck: 1 to 86400, default 300.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub stall_seconds: Option<i32>,
 
     /// Seconds after which an operation is aborted, if that is still possible: 1 to 86400, default 3600.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub total_seconds: Option<i32>,
 
     /// Seconds between two attempts to send the same request: 1 to 86400, default 30.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub retry_seconds: Option<i32>,
 
     /// How many seconds the proof that a member has left must hold without interruption: 0 to 86400, default 0. Keep 0
     /// if a member restarts by itself soon after leaving.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub confirm_seconds: Option<i32>,
 
     /// Seconds during which a request can still take effect, even if its sender has crashed or the response was lost: 1
     /// to 86400, default 90. It must be at least 5 more than the longest timeoutSeconds. Before this time is over, the
     /// operator never concludes that a request had no effect.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub in_flight_seconds: Option<i32>,
 
     /// Seconds for which all members must agree and be healthy before an operation ends: 0 to 86400, default 30.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub settle_seconds: Option<i32>,
 }

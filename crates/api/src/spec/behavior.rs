@@ -6,33 +6,33 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::IntOrQuantity;
 use crate::limits::{MAX_PERIOD_SECONDS, MAX_POLICIES, MAX_WINDOW_SECONDS};
 use crate::quantity::{NOT_NEGATIVE_MESSAGE, NOT_NEGATIVE_RULE};
 
 /// Limits on how fast the replica count may change, for each direction.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Behavior {
     /// Rules for scaling up. Default: no stabilization window, and at most 4 pods or 100 percent in 15 seconds,
     /// whichever is more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale_up: Option<ScalingRules>,
 
     /// Rules for scaling down. Default: a stabilization window of 300 seconds, and at most 100 percent in 15 seconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale_down: Option<ScalingRules>,
 }
 
 /// The scaling rules for one direction.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ScalingRules {
     /// Seconds for which past recommendations are considered: 0 to 3600. A recommendation is the number of replicas
     /// that one evaluation computed from the metrics. The target scales up only to the lowest recommendation in this
     /// window, and down only to the highest. Default: 0 for scaleUp, 300 for scaleDown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_WINDOW_SECONDS))]
     pub stabilization_window_seconds: Option<i32>,
 
@@ -43,7 +43,6 @@ pub struct ScalingRules {
     /// Min: the policy that allows the smallest change.
     ///
     /// Disabled: the target never scales in this direction.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "SelectPolicy")]
     pub select_policy: Option<SelectPolicy>,
 
@@ -51,7 +50,6 @@ pub struct ScalingRules {
     /// default policies for this direction apply.
     ///
     /// Example, at most one pod per minute: `[{type: Pods, value: 1, periodSeconds: 60}]`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_POLICIES))]
     #[x_kube(validation = Rule::new("size(self) > 0")
         .message("policies must hold at least one policy: leave the field out for the default, or set selectPolicy: Disabled for no change in this direction"))]
@@ -59,7 +57,6 @@ pub struct ScalingRules {
 
     /// How far a metric may deviate from its target value before the workload scales in this direction, as a fraction
     /// of that value. A quantity of 0 or above: 0.1 is 10 percent. Quote fractions: "0.05", or write 50m. Default 0.1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(NOT_NEGATIVE_RULE).message(NOT_NEGATIVE_MESSAGE))]
     pub tolerance: Option<IntOrQuantity>,
 }

@@ -3,6 +3,7 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, ObjectMetric, PodsMetric, ResourceMetric};
 use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME};
@@ -20,6 +21,7 @@ pub(crate) const SOURCES: [&str; 6] = [
 ];
 
 /// A metric to scale on: its source and its target value.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1")
@@ -43,7 +45,6 @@ pub(crate) const SOURCES: [&str; 6] = [
 pub struct Metric {
     /// Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS
     /// label of at most 63 characters, such as publish-rate. Default: derived from the source, such as cpu.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_METRIC_NAME))]
     #[x_kube(validation = Rule::new("self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')")
         .message("name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"))]
@@ -51,12 +52,10 @@ pub struct Metric {
 
     /// The type of the source, as in a HorizontalPodAutoscaler. Optional. It must match the field that is set, such as
     /// resource.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricType")]
     pub r#type: Option<MetricType>,
 
     /// A PromQL query. Set target next to prometheus, not inside it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PrometheusQuery")]
     pub prometheus: Option<PrometheusQuery>,
 
@@ -64,52 +63,44 @@ pub struct Metric {
     /// averageValue compares their average usage with a quantity.
     ///
     /// Example: `{name: cpu, target: {averageUtilization: 60}}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ResourceMetric")]
     pub resource: Option<ResourceMetric>,
 
     /// CPU or memory of one container in each pod, from metrics-server.
     ///
     /// Example: `{name: cpu, container: app, target: {averageUtilization: 60}}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ContainerResourceMetric")]
     pub container_resource: Option<ContainerResourceMetric>,
 
     /// A metric of each pod, from an adapter of the custom metrics API, such as prometheus-adapter.
     ///
     /// Example: `{metric: {name: requests-per-second}, target: {averageValue: 100}}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PodsMetric")]
     pub pods: Option<PodsMetric>,
 
     /// A metric of one other object, such as an Ingress, from an adapter of the custom metrics API.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ObjectMetric")]
     pub object: Option<ObjectMetric>,
 
     /// A metric of something outside the cluster, such as a queue, from an adapter of the external metrics API.
     ///
     /// Example: `{metric: {name: queue-length, selector: {matchLabels: {queue: orders}}}, target: {averageValue: 30}}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ExternalMetric")]
     pub external: Option<ExternalMetric>,
 
     /// The target value for the result of the PromQL query. Set exactly one of value and averageValue. Other types of
     /// metric have their own, nested target field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "MetricTarget")]
     pub target: Option<MetricTarget>,
 
     /// The threshold for scaling from zero. It applies only if minReplicas is 0. The target stays at zero while this
     /// metric is at or below the threshold, and scales up when the metric is above it. The threshold is compared with
     /// the whole result, not with an average. A quantity of 0 or above. Default 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(NOT_NEGATIVE_RULE).message(NOT_NEGATIVE_MESSAGE))]
     pub activation_value: Option<IntOrQuantity>,
 
     /// The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is
     /// ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
 
@@ -125,7 +116,6 @@ pub struct Metric {
     /// Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
     ///
     /// Ignore: the decision is made without this metric.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
@@ -136,7 +126,7 @@ pub struct Metric {
     ///
     /// Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector
     /// of the query has fresh series, no up series is needed.
-    #[serde(default, rename = "whenNaN", skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "whenNaN")]
     #[schemars(with = "WhenNan")]
     pub when_nan: Option<WhenNan>,
 
@@ -148,7 +138,6 @@ pub struct Metric {
     /// Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once.
     /// The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a
     /// warning, still blocks scaling down.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DataChecks")]
     pub data_checks: Option<DataChecks>,
 }

@@ -6,6 +6,7 @@ use autoscaler_core::Seconds;
 use kube::KubeSchema;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::IntOrQuantity;
 use crate::limits::{
@@ -21,6 +22,7 @@ pub(crate) const SERIES_OR_PER_POD: &str =
     "set series or perPod, not both: perPod picks the series of the target's pods by itself";
 
 /// A PromQL query that returns one number, or one number for each pod.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.series) || size(self.series) == 0 || !has(self.perPod)").message(SERIES_OR_PER_POD))]
@@ -36,14 +38,12 @@ pub struct PrometheusQuery {
     /// The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before
     /// it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few
     /// scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
 
     /// How far the query looks back, in seconds: 1 to 86400. Set it only if the query uses a recording rule, because a
     /// recording rule hides its range. Default: the longest range in the query, plus the range of a subquery around it.
     /// A selector without a range counts as 300. Offsets do not count.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub look_back_seconds: Option<i32>,
 
@@ -57,14 +57,12 @@ pub struct PrometheusQuery {
     /// The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
     ///
     /// Example of a query: `sum by (namespace, pod) (rate(http_requests_total{namespace="shop"}[2m]))`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PerPod")]
     pub per_pod: Option<PerPod>,
 
     /// Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use
     /// each. Without this field, the operator queries the source named default: the Prometheus that it was installed
     /// with.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
     #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
     pub source: Option<String>,
@@ -74,7 +72,6 @@ pub struct PrometheusQuery {
     /// one series.
     ///
     /// Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::omit::none_if_empty")]
     #[schemars(schema_with = "labels")]
     pub series: Option<BTreeMap<String, String>>,
@@ -89,18 +86,17 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// The labels that identify the pod of a series.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct PerPod {
     /// Label with the name of the pod. Default: pod. A name such as k8s.pod.name needs Prometheus 3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_LABEL_NAME))]
     #[x_kube(validation = Rule::new(LABEL_RULE).message(LABEL_MESSAGE))]
     pub pod_label: Option<String>,
 
     /// Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods
     /// with the same name. Default: namespace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_LABEL_NAME))]
     #[x_kube(validation = Rule::new(LABEL_RULE).message(LABEL_MESSAGE))]
     pub namespace_label: Option<String>,
@@ -141,6 +137,7 @@ impl PrometheusQuery {
 }
 
 /// The target value of a metric. Set exactly one of value and averageValue.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.value) != has(self.averageValue)")
@@ -152,7 +149,6 @@ pub struct MetricTarget {
     /// maxReplicas.
     ///
     /// A quantity above 0: 20, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(POSITIVE_RULE).message(POSITIVE_MESSAGE))]
     pub value: Option<IntOrQuantity>,
 
@@ -161,7 +157,6 @@ pub struct MetricTarget {
     /// With prometheus.perPod, it is the target value for the average of the pods.
     ///
     /// A quantity above 0: 100, 1e3, 60m (0.06), 2Gi. Quote fractions: "0.5".
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(POSITIVE_RULE).message(POSITIVE_MESSAGE))]
     pub average_value: Option<IntOrQuantity>,
 }

@@ -3,6 +3,7 @@
 use autoscaler_core::queue::QueuePart;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::query::{SOURCE_MESSAGE, SOURCE_RULE};
 use super::{DataChecks, Metric};
@@ -14,6 +15,7 @@ pub(crate) const QUEUE_FORMS: &str = "a queue has one of two forms: waiting and 
     jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom";
 
 /// The queries and settings that size a pool of queue workers.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)")
@@ -30,13 +32,11 @@ pub struct Queue {
     /// scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
     ///
     /// Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub running: Option<String>,
 
     /// A PromQL query for the jobs that end per second, including failed ones. The duration of a job is running divided
     /// by completed. Leave it out if jobs take longer than drainSeconds. An empty result counts as 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub completed: Option<String>,
 
@@ -44,54 +44,45 @@ pub struct Queue {
     /// do not report the jobs in progress.
     ///
     /// Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub arrivals: Option<String>,
 
     /// The mean duration of a job while none can be measured, in seconds: above 0, and at most 86400. A number such as
     /// 0.2, not a quantity. Required with arrivals. Without any duration, each waiting job gets a slot.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "f64", range(min = 0, max = MAX_DAY_SECONDS), extend("exclusiveMinimum" = true))]
     pub job_seconds: Option<f64>,
 
     /// A PromQL query for the mean duration of a job in seconds. Only with arrivals. jobSeconds applies while the
     /// result is empty, NaN or 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(min = 1, max = MAX_QUERY))]
     pub job_seconds_from: Option<String>,
 
     /// The number of jobs that one replica runs at once: 1 to 1000000. Default 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = MAX_JOBS_PER_REPLICA))]
     pub jobs_per_replica: Option<i32>,
 
     /// The time in which a backlog should be cleared: 1 to 86400 seconds. Default 60. A job can wait longer, for
     /// example while a pod starts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = MAX_DAY_SECONDS))]
     pub drain_seconds: Option<i32>,
 
     /// The threshold for scaling from zero. It applies only if minReplicas is 0. The target stays at zero until more
     /// jobs than this wait. A quantity of 0 or above. Default 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(NOT_NEGATIVE_RULE).message(NOT_NEGATIVE_MESSAGE))]
     pub activation_value: Option<IntOrQuantity>,
 
     /// How to treat an empty result of waiting, as for a metric. Default Hold.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WhenMissing")]
     pub when_missing: Option<WhenMissing>,
 
     /// Name of the source that receives these queries, and those of busyPods and maxReplicasFrom. Default: the source
     /// named default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = MAX_SOURCE_NAME))]
     #[x_kube(validation = Rule::new(SOURCE_RULE).message(SOURCE_MESSAGE))]
     pub source: Option<String>,
 
     /// Whether the operator probes the series behind these queries before it scales, as for a metric. Default:
     /// spec.dataChecks, or else Enabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DataChecks")]
     pub data_checks: Option<DataChecks>,
 }

@@ -2,10 +2,12 @@
 
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_EXCEPTIONS, MAX_METRIC_NAME, MAX_READY_AFTER_SECONDS, MAX_TIME};
 
 /// A minimum or a maximum number of replicas that applies during a period.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.minReplicas) || has(self.maxReplicas)")
@@ -20,13 +22,11 @@ pub struct Schedule {
 
     /// The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target
     /// that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = i32::MAX))]
     pub min_replicas: Option<i32>,
 
     /// The maximum number of replicas during the period. It overrides spec.minReplicas, but cannot raise
     /// spec.maxReplicas. With 0, the target is off until the period ends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub max_replicas: Option<i32>,
 

@@ -5,6 +5,7 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_API_VERSION, MAX_DAY_SECONDS, MAX_KIND, MAX_OBJECT_NAME};
 
@@ -78,24 +79,22 @@ pub enum Mode {
 }
 
 /// How long to wait after each change of the replica count. The limits in spec.behavior apply as well.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Cooldown {
     /// After a scale-up, the target does not scale up again for this many seconds: 0 to 86400, default 0. Manual
     /// scaling also starts the cooldown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_up_seconds: Option<i32>,
 
     /// After any change of the replica count, the target does not scale down for this many seconds: 0 to 86400, default
     /// 0. Manual scaling also starts the cooldown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_down_seconds: Option<i32>,
 
     /// Seconds without work before the target is scaled to zero: 0 to 86400. Applies only with minReplicas 0. Default:
     /// 300, or the scale-down stabilization window if that is longer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = MAX_DAY_SECONDS))]
     pub scale_to_zero_seconds: Option<i32>,
 }

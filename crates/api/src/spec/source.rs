@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::KubeSchema;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::IntOrQuantity;
 use crate::limits::{MAX_API_VERSION, MAX_KIND, MAX_METRIC_NAME, MAX_OBJECT_NAME, MAX_QUANTITY, MAX_SELECTOR_ENTRIES};
@@ -117,18 +118,17 @@ pub struct ObjectReference {
 }
 
 /// The target value of a HorizontalPodAutoscaler metric. Set exactly one of averageUtilization, averageValue and value.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct HpaTarget {
     /// The type of the target value. Optional. It matters only if an object metric sets both value and averageValue:
     /// the type then says which one applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetType")]
     pub r#type: Option<TargetType>,
 
     /// The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource.
     /// Every container needs a request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i32", range(min = 1, max = i32::MAX))]
     pub average_utilization: Option<i32>,
 

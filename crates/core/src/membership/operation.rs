@@ -1,6 +1,7 @@
 //! The stored state of an operation, in which one member leaves, joins or is forgotten.
 
 use jiff::Timestamp;
+use strum::IntoStaticStr;
 
 use crate::{Replicas, Seconds};
 
@@ -73,7 +74,7 @@ pub struct Plan {
 }
 
 /// The kind of an operation, and its current phase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 pub enum Work {
     /// The member with the highest ordinal leaves.
     Leave(Leave),
@@ -84,7 +85,7 @@ pub enum Work {
 }
 
 /// The phase of a leave.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 pub enum Leave {
     /// The operator is checking the gates, and has sent no request yet.
     Gating,
@@ -116,7 +117,7 @@ pub enum Leave {
 }
 
 /// The phase of a join.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 pub enum Join {
     /// The operator is checking the preconditions, and has changed nothing yet.
     Gating,
@@ -129,7 +130,8 @@ pub enum Join {
 }
 
 /// The reason why an operation is aborted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum AbortCause {
     /// The metrics now recommend the opposite direction (M5).
     Load,
@@ -154,6 +156,7 @@ pub enum AbortCause {
     /// The operator found drain steps in effect, but the stored state of their operation is lost (M13).
     Leftover,
     /// The autoscaler is no longer allowed to run operations.
+    #[strum(transparent)]
     Stop(Stop),
 }
 
@@ -221,28 +224,17 @@ pub enum Ended {
 
 impl Work {
     /// Returns the stable name of the phase, as used in the status and in metric labels.
-    pub const fn phase(self) -> &'static str {
+    pub fn phase(self) -> &'static str {
         match self {
-            Self::Leave(Leave::Gating) | Self::Join(Join::Gating) => "Gating",
-            Self::Leave(Leave::Draining { .. }) => "Draining",
-            Self::Leave(Leave::Drained { .. }) => "Drained",
-            Self::Leave(Leave::Patched) | Self::Join(Join::Patched) => "Patched",
-            Self::Leave(Leave::Gone) => "Gone",
-            Self::Leave(Leave::Verifying) => "Verifying",
-            Self::Leave(Leave::Aborting { .. }) => "Aborting",
-            Self::Join(Join::Settling) => "Settling",
-            Self::Join(Join::Withdrawing) => "Withdrawing",
+            Self::Leave(phase) => phase.into(),
+            Self::Join(phase) => phase.into(),
             Self::Forget => "Forgetting",
         }
     }
 
     /// Returns the stable name of the kind of operation, as used in the status and in metric labels.
-    pub const fn kind(self) -> &'static str {
-        match self {
-            Self::Leave(_) => "Leave",
-            Self::Join(_) => "Join",
-            Self::Forget => "Forget",
-        }
+    pub fn kind(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -268,25 +260,8 @@ impl AbortCause {
     ];
 
     /// Returns the stable name of the cause, as used in the stored operation, metric labels and logs.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Load => "load",
-            Self::Gate => "gate",
-            Self::Deadline => "deadline",
-            Self::Refused => "refused",
-            Self::PodReplaced => "pod_replaced",
-            Self::Bounds => "bounds",
-            Self::ReplicasChanged => "replicas_changed",
-            Self::TargetChanged => "target_changed",
-            Self::Person => "person",
-            Self::TargetGoing => "target_going",
-            Self::Leftover => "leftover",
-            Self::Stop(Stop::NotActive) => "not_active",
-            Self::Stop(Stop::MembershipRemoved) => "membership_removed",
-            Self::Stop(Stop::ProfileChanged) => "profile_changed",
-            Self::Stop(Stop::Contended) => "contended",
-            Self::Stop(Stop::Deleted) => "deleted",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

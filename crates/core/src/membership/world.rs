@@ -2,6 +2,8 @@
 //!
 //! Any fact may be unknown. The state machine then assumes the less favorable answer.
 
+use strum::IntoStaticStr;
+
 use crate::Replicas;
 
 /// A three-valued result of a check: true, false or unknown.
@@ -187,7 +189,8 @@ pub struct Wish {
 }
 
 /// A reason why the autoscaler is not allowed to run operations. It aborts any operation that has not committed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Stop {
     /// `mode` is no longer Active.
     NotActive,

@@ -1,5 +1,7 @@
 //! The settings, the queries and the measured load of `spec.queue` (R39).
 
+use strum::{IntoStaticStr, VariantArray};
+
 use crate::{Quantity, Seconds};
 
 /// The name of the queue's metric.
@@ -14,7 +16,8 @@ pub fn may_wake(metric: &str) -> bool {
 const BATCH_SECONDS: f64 = 60.0;
 
 /// One query of `spec.queue`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "camelCase", prefix = "queue.")]
 pub enum QueuePart {
     /// The number of jobs that wait.
     Waiting,
@@ -29,29 +32,14 @@ pub enum QueuePart {
 }
 
 impl QueuePart {
-    /// All parts.
-    pub const ALL: &[Self] = &[
-        Self::Waiting,
-        Self::Running,
-        Self::Completed,
-        Self::Arrivals,
-        Self::JobSecondsFrom,
-    ];
-
     /// Returns the field's path in the spec, which is also the name of its reading. No metric's name has a dot.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Waiting => "queue.waiting",
-            Self::Running => "queue.running",
-            Self::Completed => "queue.completed",
-            Self::Arrivals => "queue.arrivals",
-            Self::JobSecondsFrom => "queue.jobSecondsFrom",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the part with this [name](Self::name).
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|part| part.name() == name)
+        Self::VARIANTS.iter().copied().find(|part| part.name() == name)
     }
 }
 

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use cel::extractors::This;
 use cel::{Context, Env, Program, extensions};
+use json_patch::jsonptr::Token;
 use regex_lite::Regex;
 use serde_json::{Map, Value};
 
 use super::finding::{Mistake, Rule};
-use crate::setting::pointer;
+use crate::setting::{pointer, steps};
 use crate::workload::amount;
 
 /// The validator. It keeps the compiled rules and patterns.
@@ -92,7 +93,7 @@ impl Validator {
             }
         }
         for (name, value) in &mut *fields {
-            let place = format!("{place}/{}", name.replace('~', "~0").replace('/', "~1"));
+            let place = format!("{place}/{}", Token::new(name).encoded());
             match known(name) {
                 Some(field) => self.check(field, value, &place),
                 None if schema["properties"].is_null() || schema["x-kubernetes-preserve-unknown-fields"] == true => {}
@@ -154,11 +155,10 @@ fn quantity_rule(rule: &Value, value: &Value) -> Option<cel::Value> {
 
 /// Creates a finding. A message that begins with a verb gets the field's name as its subject.
 fn invalid(place: &str, message: &str) -> Mistake {
-    let name = place
-        .rsplit('/')
-        .find(|step| step.parse::<usize>().is_err())
-        .unwrap_or_default()
-        .replace("~1", "/");
+    let name = steps(place)
+        .into_iter()
+        .rfind(|step| step.parse::<usize>().is_err())
+        .unwrap_or_default();
     let lacks_subject = ["must ", "may ", "is ", "needs "]
         .iter()
         .any(|verb| message.starts_with(verb));
@@ -185,7 +185,7 @@ fn wrong_type(schema: &Value, value: &Value, place: &str) -> Option<Mistake> {
         _ => return None,
     };
     let needs_quotes = expected.contains("quoted") && (value.is_number() || value.is_boolean());
-    let name = place.rsplit('/').next().unwrap_or_default().replace("~1", "/");
+    let name = steps(place).pop().unwrap_or_default();
     let better = needs_quotes.then(|| format!("{name}: \"{value}\""));
     (!fits).then(|| invalid(place, &format!("must be {expected}")).better(better))
 }

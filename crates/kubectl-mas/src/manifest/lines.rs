@@ -7,6 +7,8 @@ use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_saphyr::Spanned;
 
+use crate::setting::steps;
+
 /// The fields of a map or the items of a list, each with its line, counted from one.
 #[derive(Debug, Default)]
 pub(super) struct Lines(HashMap<String, (u64, Self)>);
@@ -15,8 +17,8 @@ impl Lines {
     /// Returns the line of the field at a JSON pointer, or of its nearest existing parent.
     pub(super) fn line_of(&self, pointer: &str) -> usize {
         let (mut line, mut lines) = (1, self);
-        for step in pointer.split('/').skip(1) {
-            let Some((found, within)) = lines.0.get(&step.replace("~1", "/").replace("~0", "~")) else {
+        for step in steps(pointer) {
+            let Some((found, within)) = lines.0.get(&step) else {
                 break;
             };
             (line, lines) = (line.max(*found), within);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use autoscaler_api::Mode;
 use autoscaler_core::removal::{MARK, RemovalOrder};
 use jiff::Timestamp;
+use json_patch::jsonptr::PointerBuf;
 use kube::api::{Patch, PatchParams};
 use kube::core::{ApiResource, GroupVersionKind};
 use serde_json::{Value, json};
@@ -171,7 +172,7 @@ fn request(change: &MarkChange) -> (&str, Patch<Value>) {
             (name, Patch::Merge(json!({"metadata": metadata})))
         }
         MarkChange::Restore(name, pod) => {
-            let path = format!("/metadata/annotations/{}", DELETION_COST.replace('/', "~1"));
+            let path = PointerBuf::from_tokens(["metadata", "annotations", DELETION_COST]);
             let restore = match &pod.cost {
                 Some(cost) => json!({"op": "replace", "path": path, "value": cost}),
                 None => json!({"op": "remove", "path": path}),

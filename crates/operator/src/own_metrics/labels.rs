@@ -5,9 +5,11 @@ use autoscaler_core::membership::{Ended, Operation};
 use autoscaler_core::{Decision, Direction, LimitCause};
 use autoscaler_promql::{Outcome, RequestKind};
 use prometheus_client::encoding::EncodeLabelSet;
+use strum::{IntoStaticStr, VariantNames};
 
 /// The outcome of one evaluation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum EvaluationOutcome {
     /// The replica count was changed.
     Changed,
@@ -25,32 +27,9 @@ pub(crate) enum EvaluationOutcome {
     Panicked,
 }
 
-impl EvaluationOutcome {
-    pub(super) const ALL: [Self; 7] = [
-        Self::Changed,
-        Self::Unchanged,
-        Self::Inert,
-        Self::Failed,
-        Self::Queued,
-        Self::Abandoned,
-        Self::Panicked,
-    ];
-
-    pub(super) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Changed => "changed",
-            Self::Unchanged => "unchanged",
-            Self::Inert => "inert",
-            Self::Failed => "failed",
-            Self::Queued => "queued",
-            Self::Abandoned => "abandoned",
-            Self::Panicked => "panicked",
-        }
-    }
-}
-
 /// The outcome of an attempt to change a target's replicas.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum ScaleWriteOutcome {
     /// The target has the new replica count.
     Written,
@@ -60,20 +39,9 @@ pub(crate) enum ScaleWriteOutcome {
     Failed,
 }
 
-impl ScaleWriteOutcome {
-    pub(super) const ALL: [Self; 3] = [Self::Written, Self::Superseded, Self::Failed];
-
-    pub(super) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Written => "written",
-            Self::Superseded => "superseded",
-            Self::Failed => "failed",
-        }
-    }
-}
-
 /// The outcome of an attempt to send a Kubernetes event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum EventOutcome {
     /// The event was created.
     Sent,
@@ -81,18 +49,6 @@ pub(crate) enum EventOutcome {
     Dropped,
     /// The request to create the event failed.
     Failed,
-}
-
-impl EventOutcome {
-    pub(super) const ALL: [Self; 3] = [Self::Sent, Self::Dropped, Self::Failed];
-
-    pub(super) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Sent => "sent",
-            Self::Dropped => "dropped",
-            Self::Failed => "failed",
-        }
-    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]

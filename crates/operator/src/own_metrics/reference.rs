@@ -7,6 +7,7 @@ use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{FailureClass, Replicas};
 use autoscaler_promql::{Observer, Outcome, RequestKind};
 use prometheus_client::encoding::text::encode;
+use strum::{VariantArray, VariantNames};
 
 use super::labels::ByOperation;
 use super::{
@@ -108,11 +109,11 @@ pub fn metric_families() -> Result<Vec<MetricFamily>, fmt::Error> {
 /// labelled with the error category.
 pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
     let queries = [Outcome::Answered, Outcome::Abandoned].into_iter();
-    let queries = queries.chain(FailureClass::ALL.map(Outcome::Failed));
+    let queries = queries.chain(FailureClass::VARIANTS.iter().copied().map(Outcome::Failed));
     vec![
         (
             "metric_autoscaler_evaluations_total",
-            EvaluationOutcome::ALL.map(EvaluationOutcome::as_str).to_vec(),
+            EvaluationOutcome::VARIANTS.to_vec(),
         ),
         (
             "metric_autoscaler_queries_total",
@@ -120,12 +121,9 @@ pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
         ),
         (
             "metric_autoscaler_scale_writes_total",
-            ScaleWriteOutcome::ALL.map(ScaleWriteOutcome::as_str).to_vec(),
+            ScaleWriteOutcome::VARIANTS.to_vec(),
         ),
-        (
-            "metric_autoscaler_events_total",
-            EventOutcome::ALL.map(EventOutcome::as_str).to_vec(),
-        ),
+        ("metric_autoscaler_events_total", EventOutcome::VARIANTS.to_vec()),
         ("metric_autoscaler_operations_total", ByOperation::OUTCOMES.to_vec()),
     ]
 }

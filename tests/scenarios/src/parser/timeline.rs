@@ -2,6 +2,7 @@
 
 use autoscaler_core::{FailureClass, Replicas};
 use jiff::SignedDuration;
+use strum::VariantArray;
 
 use super::{policy, promql};
 use crate::probe::STATEFUL_SET;
@@ -106,9 +107,12 @@ fn ordinal(word: &str) -> Option<u32> {
 }
 
 fn source(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
-    let failures = FailureClass::ALL.map(|class| (reasons::failure_word(class), Answers::Fails(class)));
+    let failures = FailureClass::VARIANTS
+        .iter()
+        .copied()
+        .map(|class| (reasons::failure_word(class), Answers::Fails(class)));
     let well = [("answers", Answers::Well), ("warns", Answers::WithWarning)];
-    let answers = words.one_of(&[&well[..], &failures[..]].concat())?;
+    let answers = words.one_of(&[&well[..], &failures.collect::<Vec<_>>()[..]].concat())?;
     let metric = words.after_keyword("for", |words| words.next("the name of a metric").map(str::to_owned))?;
     Ok(TimelineEvent::Source { answers, metric })
 }

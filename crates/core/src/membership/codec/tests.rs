@@ -158,3 +158,12 @@ fn m9_decode_rejects_a_newer_format_and_names_the_first_unknown_word() {
     assert_eq!(rejected("soft/rup", "soft/rp"), "step=soft/rp");
     assert_eq!(rejected("=unclear", "=perhaps"), "attempt=1@1795348774500=perhaps");
 }
+
+#[test]
+fn stored_names_of_the_abort_causes_stay() {
+    assert_eq!(
+        AbortCause::ALL.map(AbortCause::as_str).join(" "),
+        "load gate deadline refused pod_replaced bounds replicas_changed target_changed person target_going leftover \
+         not_active membership_removed profile_changed contended deleted"
+    );
+}

@@ -5,6 +5,7 @@ pub(super) mod kafka;
 use anyhow::{Result, bail, ensure};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
+use url::Url;
 
 use self::kafka::Consumers;
 use crate::keda_fields::{amount, count, flag, optional, text};
@@ -40,7 +41,7 @@ fn rabbitmq(metadata: &Value) -> Result<ExporterQuery> {
     }
     let host = optional(metadata, "host").unwrap_or_default();
     let protocol = optional(metadata, "protocol").filter(|protocol| protocol != "auto");
-    let protocol = protocol.or_else(|| Some(host.split_once("://")?.0.to_owned()));
+    let protocol = protocol.or_else(|| Some(Url::parse(&host).ok()?.scheme().to_owned()));
     // Over AMQP, KEDA sees only the ready messages. If the protocol is unknown, use the larger number.
     let is_amqp = protocol.as_ref().is_some_and(|protocol| protocol.starts_with("amqp"));
     let is_ready_only = is_amqp || flag(metadata, "excludeUnacknowledged") == Some(true);
@@ -89,11 +90,8 @@ fn rabbitmq(metadata: &Value) -> Result<ExporterQuery> {
 
 /// Returns the virtual host of a RabbitMQ URL: the last segment of its path, or `/`.
 fn virtual_host(url: &str) -> Option<String> {
-    let address = url.split_once("://")?.1.split('?').next()?.rsplit('@').next()?;
-    let last = address
-        .rsplit_once('/')
-        .map(|(_, last)| last)
-        .filter(|last| !last.is_empty());
+    let url = Url::parse(url).ok().filter(Url::has_host)?;
+    let last = url.path().rsplit('/').next().filter(|last| !last.is_empty());
     Some(percent_decode_str(last.unwrap_or("/")).decode_utf8_lossy().into_owned())
 }
 

@@ -192,7 +192,10 @@ fn resource(kind: &str, trigger: &Value) -> Result<Value> {
 fn source_note(trigger: &Value) -> String {
     let metadata = &trigger["metadata"];
     let address = optional(metadata, "serverAddress");
-    let host = address.as_deref().map_or("serverAddress", |url| split_url(url).0);
+    let host = address
+        .as_deref()
+        .and_then(split_url)
+        .map_or("serverAddress".to_owned(), |(host, _)| host);
     let fields = [
         (metadata, "customHeaders"),
         (metadata, "authModes"),

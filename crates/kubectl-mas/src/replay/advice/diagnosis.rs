@@ -8,6 +8,7 @@ mod risks;
 
 use anyhow::Result;
 use serde::Serialize;
+use strum::{IntoStaticStr, VariantArray};
 
 use super::first_run::FirstRun;
 use super::holdout::Search;
@@ -23,8 +24,9 @@ const OVERLOAD: [f64; 2] = [0.02, 0.1];
 const MISSING_PODS: [f64; 2] = [0.002, 0.01];
 
 /// How urgent a diagnosis is, the most urgent first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, IntoStaticStr, VariantArray)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum Severity {
     Critical,
     Warning,
@@ -132,8 +134,6 @@ pub(crate) fn diagnose(
 }
 
 impl Severity {
-    pub(crate) const ALL: [Self; 4] = [Self::Critical, Self::Warning, Self::Saving, Self::Ok];
-
     /// Returns the severity of a problem that lasted `minutes`. The thresholds are fractions of the period.
     fn from_minutes(timeline: &Timeline, minutes: f64, [warning, critical]: [f64; 2]) -> Option<Self> {
         let share = minutes / timeline.minutes();
@@ -147,13 +147,8 @@ impl Severity {
         })
     }
 
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Critical => "critical",
-            Self::Warning => "warning",
-            Self::Saving => "saving",
-            Self::Ok => "ok",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -114,11 +114,8 @@ impl Choice {
                         .filter(|text| !text.trim().is_empty())
                 };
                 if let Some(url) = text("serverAddress") {
-                    let (host, path) = split_url(url);
-                    ensure!(
-                        server.has_url(url, namespace),
-                        "its serverAddress is {host}/{path}: {ALONE}"
-                    );
+                    let shown = split_url(url).map_or("not a URL".to_owned(), |(host, path)| format!("{host}/{path}"));
+                    ensure!(server.has_url(url, namespace), "its serverAddress is {shown}: {ALONE}");
                 }
                 let tenant = TENANT_FIELDS.into_iter().find(|it| text(it).is_some());
                 if let Some(field) = tenant {

@@ -1,6 +1,7 @@
 //! Renders the replays of many autoscalers as an HTML page: the table first, and then a section for each.
 
 use anyhow::Result;
+use strum::VariantArray;
 
 use super::report::{Fleet, amounts};
 use super::row::{Replay, Row};
@@ -39,7 +40,10 @@ pub(super) fn page(fleet: &Fleet) -> String {
             ));
         }
     }
-    let present = Severity::ALL.into_iter().filter(|it| fleet.totals.count(*it) > 0);
+    let present = Severity::VARIANTS
+        .iter()
+        .copied()
+        .filter(|it| fleet.totals.count(*it) > 0);
     let counts: Vec<_> = present
         .map(|it| badge(it, &format!("{} ", fleet.totals.count(it))))
         .collect();
