@@ -1160,6 +1160,60 @@ spec:
                 - healthy
                 - members
                 type: object
+              moveClients:
+                description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if clients remain. Default: no such step."
+                properties:
+                  before:
+                    description: >-
+                      Name of the drain step that follows. An earlier step must make the member
+                      refuse new clients, and no earlier step may commit.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  clientsPerSecond:
+                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32."
+                    maximum: 32
+                    minimum: 1
+                    type: integer
+                  failingProbes:
+                    description: "The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves the step out if the container would restart during it. Default: none."
+                    properties:
+                      paths:
+                        description: "The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none."
+                        items:
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        type: array
+                        nullable: true
+                      ports:
+                        description: "The names or numbers of the container ports that close, as strings. A number also matches in an exec command. Default: none."
+                        items:
+                          maxLength: 15
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        type: array
+                        nullable: true
+                      safePath:
+                        description: "An HTTP path that keeps succeeding, which the warning suggests. Default: none."
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                    type: object
+                    nullable: true
+                  waitSeconds:
+                    description: "The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer than a client takes to reconnect."
+                    maximum: 240
+                    minimum: 1
+                    type: integer
+                required:
+                - before
+                - clientsPerSecond
+                - waitSeconds
+                type: object
+                nullable: true
               progress:
                 description: "A query that measures the progress of a drain. It goes to the leaving member or to Prometheus, and returns a number that changes while the member leaves. The number must be 0 for a member without data. If it stays the same for times.stallSeconds, the drain counts as stuck. Default: only completed steps count as progress."
                 properties:
@@ -1262,6 +1316,246 @@ spec:
                 - Majority
                 - MajorityOrOne
                 type: string
+              rebalance:
+                description: "The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none."
+                properties:
+                  clients:
+                    description: >-
+                      The query for the IDs of clients that are connected to this member. It returns
+                      at most 500 texts. The operator skips an ID with characters other than ASCII
+                      letters, digits and `-_.:/@+=`. The member should leave those out, because they would
+                      fill the list.
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      http:
+                        description: The request to the member.
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          method:
+                            description: The HTTP method. Default GET.
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                            type: string
+                          path:
+                            description: A template for the URL path, without the query string.
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            items:
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  maxLength: 1024
+                                  minLength: 1
+                                  type: string
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  maxLength: 1024
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            maxItems: 16
+                            type: array
+                            nullable: true
+                        required:
+                        - path
+                        type: object
+                    required:
+                    - expr
+                    - http
+                    type: object
+                  connections:
+                    description: >-
+                      The query for a member's number of client connections. It returns a list of
+                      whole numbers, such as one for each listener, and the operator adds them up.
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      http:
+                        description: The request to the member.
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          method:
+                            description: The HTTP method. Default GET.
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                            type: string
+                          path:
+                            description: A template for the URL path, without the query string.
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            items:
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  maxLength: 1024
+                                  minLength: 1
+                                  type: string
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  maxLength: 1024
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            maxItems: 16
+                            type: array
+                            nullable: true
+                        required:
+                        - path
+                        type: object
+                    required:
+                    - expr
+                    - http
+                    type: object
+                  disconnect:
+                    description: >-
+                      The request that closes one client's connection, and keeps its session. The
+                      variable item is the client's ID.
+                    properties:
+                      body:
+                        description: "A template for the JSON body. Default: none."
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      method:
+                        description: The HTTP method. Default GET.
+                        enum:
+                        - GET
+                        - POST
+                        - PUT
+                        - DELETE
+                        type: string
+                      path:
+                        description: A template for the URL path, without the query string.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      query:
+                        description: The URL query parameters. They are sent in this order.
+                        items:
+                          properties:
+                            name:
+                              description: >-
+                                A template for the parameter's name. If `value` is not set, the name is sent
+                                without '='.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            value:
+                              description: "A template for the parameter's value. Default: none."
+                              maxLength: 1024
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        maxItems: 16
+                        type: array
+                        nullable: true
+                    required:
+                    - path
+                    type: object
+                  fallbackClients:
+                    description: "The query that is used if `clients` returns no ID, for versions of the application that lack the filter of that query. Default: none."
+                    properties:
+                      expr:
+                        description: >-
+                          The CEL expression that returns the list. It can use the variables json, status
+                          and member.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      http:
+                        description: The request to the member.
+                        properties:
+                          body:
+                            description: "A template for the JSON body. Default: none."
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          method:
+                            description: The HTTP method. Default GET.
+                            enum:
+                            - GET
+                            - POST
+                            - PUT
+                            - DELETE
+                            type: string
+                          path:
+                            description: A template for the URL path, without the query string.
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          query:
+                            description: The URL query parameters. They are sent in this order.
+                            items:
+                              properties:
+                                name:
+                                  description: >-
+                                    A template for the parameter's name. If `value` is not set, the name is sent
+                                    without '='.
+                                  maxLength: 1024
+                                  minLength: 1
+                                  type: string
+                                value:
+                                  description: "A template for the parameter's value. Default: none."
+                                  maxLength: 1024
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            maxItems: 16
+                            type: array
+                            nullable: true
+                        required:
+                        - path
+                        type: object
+                    required:
+                    - expr
+                    - http
+                    type: object
+                    nullable: true
+                required:
+                - clients
+                - connections
+                - disconnect
+                type: object
+                nullable: true
               sizes:
                 description: "The allowed member counts. The operator rounds the desired replicas up to an allowed count. If that would exceed maxReplicas, it rounds down instead. During scaling, the cluster briefly passes through the counts in between. Default: any count."
                 properties:
@@ -1522,300 +1816,6 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
-                nullable: true
-              rebalance:
-                description: "The requests that move clients, for moveClients and for autoscalers with spec.rebalance. Default: none."
-                type: object
-                required:
-                - clients
-                - connections
-                - disconnect
-                properties:
-                  clients:
-                    description: >-
-                      The query for the IDs of clients that are connected to this member. It returns
-                      at most 500 texts. The operator skips an ID with characters other than ASCII
-                      letters, digits and `-_.:/@+=`. The member should leave those out, because they would
-                      fill the list.
-                    type: object
-                    required:
-                    - expr
-                    - http
-                    properties:
-                      expr:
-                        description: >-
-                          The CEL expression that returns the list. It can use the variables json, status
-                          and member.
-                        type: string
-                        maxLength: 512
-                        minLength: 1
-                      http:
-                        description: The request to the member.
-                        type: object
-                        required:
-                        - path
-                        properties:
-                          body:
-                            description: "A template for the JSON body. Default: none."
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          method:
-                            description: The HTTP method. Default GET.
-                            type: string
-                            enum:
-                            - GET
-                            - POST
-                            - PUT
-                            - DELETE
-                          path:
-                            description: A template for the URL path, without the query string.
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          query:
-                            description: The URL query parameters. They are sent in this order.
-                            type: array
-                            items:
-                              type: object
-                              required:
-                              - name
-                              properties:
-                                name:
-                                  description: >-
-                                    A template for the parameter's name. If `value` is not set, the name is sent
-                                    without '='.
-                                  type: string
-                                  maxLength: 1024
-                                  minLength: 1
-                                value:
-                                  description: "A template for the parameter's value. Default: none."
-                                  type: string
-                                  maxLength: 1024
-                            maxItems: 16
-                            nullable: true
-                  connections:
-                    description: >-
-                      The query for a member's number of client connections. It returns a list of
-                      whole numbers, such as one for each listener, and the operator adds them up.
-                    type: object
-                    required:
-                    - expr
-                    - http
-                    properties:
-                      expr:
-                        description: >-
-                          The CEL expression that returns the list. It can use the variables json, status
-                          and member.
-                        type: string
-                        maxLength: 512
-                        minLength: 1
-                      http:
-                        description: The request to the member.
-                        type: object
-                        required:
-                        - path
-                        properties:
-                          body:
-                            description: "A template for the JSON body. Default: none."
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          method:
-                            description: The HTTP method. Default GET.
-                            type: string
-                            enum:
-                            - GET
-                            - POST
-                            - PUT
-                            - DELETE
-                          path:
-                            description: A template for the URL path, without the query string.
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          query:
-                            description: The URL query parameters. They are sent in this order.
-                            type: array
-                            items:
-                              type: object
-                              required:
-                              - name
-                              properties:
-                                name:
-                                  description: >-
-                                    A template for the parameter's name. If `value` is not set, the name is sent
-                                    without '='.
-                                  type: string
-                                  maxLength: 1024
-                                  minLength: 1
-                                value:
-                                  description: "A template for the parameter's value. Default: none."
-                                  type: string
-                                  maxLength: 1024
-                            maxItems: 16
-                            nullable: true
-                  disconnect:
-                    description: >-
-                      The request that closes one client's connection, and keeps its session. The
-                      variable item is the client's ID.
-                    type: object
-                    required:
-                    - path
-                    properties:
-                      body:
-                        description: "A template for the JSON body. Default: none."
-                        type: string
-                        maxLength: 1024
-                        minLength: 1
-                      method:
-                        description: The HTTP method. Default GET.
-                        type: string
-                        enum:
-                        - GET
-                        - POST
-                        - PUT
-                        - DELETE
-                      path:
-                        description: A template for the URL path, without the query string.
-                        type: string
-                        maxLength: 1024
-                        minLength: 1
-                      query:
-                        description: The URL query parameters. They are sent in this order.
-                        type: array
-                        items:
-                          type: object
-                          required:
-                          - name
-                          properties:
-                            name:
-                              description: >-
-                                A template for the parameter's name. If `value` is not set, the name is sent
-                                without '='.
-                              type: string
-                              maxLength: 1024
-                              minLength: 1
-                            value:
-                              description: "A template for the parameter's value. Default: none."
-                              type: string
-                              maxLength: 1024
-                        maxItems: 16
-                        nullable: true
-                  fallbackClients:
-                    description: "The query that is used if `clients` returns no ID, for versions of the application that lack the filter of that query. Default: none."
-                    type: object
-                    required:
-                    - expr
-                    - http
-                    properties:
-                      expr:
-                        description: >-
-                          The CEL expression that returns the list. It can use the variables json, status
-                          and member.
-                        type: string
-                        maxLength: 512
-                        minLength: 1
-                      http:
-                        description: The request to the member.
-                        type: object
-                        required:
-                        - path
-                        properties:
-                          body:
-                            description: "A template for the JSON body. Default: none."
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          method:
-                            description: The HTTP method. Default GET.
-                            type: string
-                            enum:
-                            - GET
-                            - POST
-                            - PUT
-                            - DELETE
-                          path:
-                            description: A template for the URL path, without the query string.
-                            type: string
-                            maxLength: 1024
-                            minLength: 1
-                          query:
-                            description: The URL query parameters. They are sent in this order.
-                            type: array
-                            items:
-                              type: object
-                              required:
-                              - name
-                              properties:
-                                name:
-                                  description: >-
-                                    A template for the parameter's name. If `value` is not set, the name is sent
-                                    without '='.
-                                  type: string
-                                  maxLength: 1024
-                                  minLength: 1
-                                value:
-                                  description: "A template for the parameter's value. Default: none."
-                                  type: string
-                                  maxLength: 1024
-                            maxItems: 16
-                            nullable: true
-                    nullable: true
-                nullable: true
-              moveClients:
-                description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if clients remain. Default: no such step."
-                type: object
-                required:
-                - before
-                - clientsPerSecond
-                - waitSeconds
-                properties:
-                  before:
-                    description: >-
-                      Name of the drain step that follows. An earlier step must make the member
-                      refuse new clients, and no earlier step may commit.
-                    type: string
-                    maxLength: 63
-                    minLength: 1
-                  clientsPerSecond:
-                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32."
-                    type: integer
-                    maximum: 32
-                    minimum: 1
-                  failingProbes:
-                    description: "The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves the step out if the container would restart during it. Default: none."
-                    type: object
-                    properties:
-                      paths:
-                        description: "The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none."
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 1024
-                          minLength: 1
-                        maxItems: 16
-                        nullable: true
-                      ports:
-                        description: "The names or numbers of the container ports that close, as strings. A number also matches in an exec command. Default: none."
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 15
-                          minLength: 1
-                        maxItems: 16
-                        nullable: true
-                      safePath:
-                        description: "An HTTP path that keeps succeeding, which the warning suggests. Default: none."
-                        type: string
-                        maxLength: 1024
-                        minLength: 1
-                    nullable: true
-                  waitSeconds:
-                    description: "The step ends when the member's connections have not fallen for this many seconds: 1 to 240. It should be longer than a client takes to reconnect."
-                    type: integer
-                    maximum: 240
-                    minimum: 1
                 nullable: true
             required:
             - drained

@@ -79,7 +79,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Scales one workload based on the results of PromQL queries.
+        description: >-
+          Scales one workload based on PromQL queries, or on the metrics of a
+          HorizontalPodAutoscaler.
         properties:
           spec:
             description: The workload to scale, its replica limits, and the metrics to scale on.
@@ -226,6 +228,27 @@ spec:
                     nullable: true
                 type: object
                 nullable: true
+              busyPods:
+                description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
+                properties:
+                  maxWaitSeconds:
+                    description: "The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the smallest values are removed. With 0, the operator only prefers idle pods."
+                    maximum: 86400
+                    minimum: 0
+                    type: integer
+                  query:
+                    description: |-
+                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                required:
+                - maxWaitSeconds
+                - query
+                type: object
+                nullable: true
               cooldown:
                 description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
@@ -246,6 +269,12 @@ spec:
                     type: integer
                 type: object
                 nullable: true
+              dataChecks:
+                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the queries of the data checks. Default Enabled."
+                enum:
+                - Enabled
+                - Disabled
+                type: string
               fallback:
                 description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
@@ -264,6 +293,25 @@ spec:
                 - minReplicas
                 type: object
                 nullable: true
+              forecast:
+                description: >-
+                  Adds replicas before a load that repeats daily, so that they are Ready when it
+                  arrives. The forecast uses the last seven days of each query that has
+                  target.averageValue, and neither perPod nor series. It never lowers the replica count. Use
+                  kubectl mas replay --suggest to find out whether it suits your load.
+                properties:
+                  readyAfterSeconds:
+                    description: >-
+                      Seconds from a scale-up until the new pod is Ready, including a new node if one
+                      is usually needed. From 0 to 3600. The minimum of each schedule also starts this
+                      much earlier.
+                    maximum: 3600
+                    minimum: 0
+                    type: integer
+                required:
+                - readyAfterSeconds
+                type: object
+                nullable: true
               intervalSeconds:
                 default: 15
                 description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
@@ -278,6 +326,24 @@ spec:
                 x-kubernetes-validations:
                 - message: "maxReplicas must be at least 1: to stop the workload, run kubectl scale --replicas=0 on it, which pauses the autoscaler"
                   rule: self != 0
+              maxReplicasFrom:
+                description: >-
+                  Caps what the metrics and the forecast recommend, for example at the number of
+                  Kafka partitions. The cap applies before the stabilization window, and never goes
+                  below minReplicas or a scheduled minimum.
+                properties:
+                  query:
+                    description: |-
+                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `max(kafka_topic_partitions{namespace="shop",topic="orders"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                required:
+                - query
+                type: object
+                nullable: true
               membership:
                 description: |-
                   Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
@@ -304,22 +370,590 @@ spec:
                 nullable: true
               metrics:
                 description: |-
-                  The metrics to scale on: 1 to 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. The metric's fields whenMissing and whenNaN can change this.
+                  The metrics to scale on: at most 8. Each metric recommends a number of replicas, and the largest recommendation wins. While a metric cannot be read, the target can scale up but not down. whenMissing and whenNaN can change this. Default, unless queue is set or minReplicas is 0: the CPU of the pods, at 80 percent of what they request.
+
+                  The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
                   Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
                 items:
                   properties:
-                    name:
+                    activationValue:
                       description: >-
-                        Name of the metric, unique in the list. The status, the events and the
-                        operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate.
+                        The threshold for scaling from zero. It applies only if minReplicas is 0. The
+                        target stays at zero while this metric is at or below the threshold, and scales up
+                        when the metric is above it. The threshold is compared with the whole result,
+                        not with an average. A quantity of 0 or above. Default 0.
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
+                      x-kubernetes-validations:
+                      - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                        rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
+                    containerResource:
+                      description: |-
+                        CPU or memory of one container in each pod, from metrics-server.
+
+                        Example: `{name: cpu, container: app, target: {averageUtilization: 60}}`
+                      properties:
+                        container:
+                          description: Name of the container.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        name:
+                          description: "Name of the resource: cpu or memory."
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        target:
+                          description: The target usage of the containers.
+                          properties:
+                            averageUtilization:
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            averageValue:
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            type:
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
+                              enum:
+                              - Utilization
+                              - AverageValue
+                              - Value
+                              type: string
+                            value:
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                          type: object
+                          oneOf:
+                          - required:
+                            - averageUtilization
+                          - required:
+                            - averageValue
+                          nullable: true
+                        targetAverageUtilization:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: integer
+                          minimum: -2147483648
+                          maximum: 2147483647
+                        targetAverageValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-int-or-string: true
+                          maxLength: 32
+                      required:
+                      - container
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - rule: >-
+                          has(self.target) && !has(self.targetAverageUtilization) &&
+                          !has(self.targetAverageValue)
+                        messageExpression: "has(self.targetAverageUtilization) ? 'write target: {averageUtilization: %d} instead of targetAverageUtilization'.format([self.targetAverageUtilization]) : has(self.targetAverageValue) ? 'write target: {averageValue: %s} instead of targetAverageValue'.format([self.targetAverageValue]) : 'needs a target, such as target: {averageUtilization: 60}'"
+                        message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
+                    dataChecks:
+                      description: |-
+                        Whether the operator probes the series behind a PromQL query before it scales. Default: spec.dataChecks, or else Enabled.
+
+                        Enabled: stale or lost data does not scale the target down, and series that have ended do not scale it up.
+
+                        Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once. The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a warning, still blocks scaling down.
+                      enum:
+                      - Enabled
+                      - Disabled
+                      type: string
+                    external:
+                      description: |-
+                        A metric of something outside the cluster, such as a queue, from an adapter of the external metrics API.
+
+                        Example: `{metric: {name: queue-length, selector: {matchLabels: {queue: orders}}}, target: {averageValue: 30}}`
+                      properties:
+                        metric:
+                          description: The metric's name and selector.
+                          properties:
+                            name:
+                              description: Name of the metric.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
+                            selector:
+                              description: "A label selector for the metric's series. Default: all series."
+                              properties:
+                                matchExpressions:
+                                  description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
+                                  items:
+                                    properties:
+                                      key:
+                                        description: The label.
+                                        maxLength: 253
+                                        type: string
+                                      operator:
+                                        description: How the label's value is compared.
+                                        enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                        type: string
+                                      values:
+                                        description: Values, for In and NotIn.
+                                        items:
+                                          maxLength: 253
+                                          type: string
+                                        maxItems: 16
+                                        type: array
+                                        nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 16
+                                  type: array
+                                  nullable: true
+                                matchLabels:
+                                  additionalProperties:
+                                    maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
+                                  nullable: true
+                              type: object
+                              nullable: true
+                          required:
+                          - name
+                          type: object
+                          nullable: true
+                        target:
+                          description: "The target value for the sum of the metric's values: value (in total) or averageValue (for each replica)."
+                          properties:
+                            averageUtilization:
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            averageValue:
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            type:
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
+                              enum:
+                              - Utilization
+                              - AverageValue
+                              - Value
+                              type: string
+                            value:
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                          type: object
+                          oneOf:
+                          - required:
+                            - averageValue
+                          - required:
+                            - value
+                          nullable: true
+                        metricName:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: string
+                          maxLength: 253
+                        metricSelector:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
+                        targetAverageValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-preserve-unknown-fields: true
+                        targetValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                      not:
+                        anyOf:
+                        - required:
+                          - targetAverageValue
+                        - required:
+                          - targetValue
+                        not:
+                          required:
+                          - metricName
+                      x-kubernetes-validations:
+                      - rule: >-
+                          has(self.metric) && has(self.target) && !has(self.metricName) &&
+                          !has(self.metricSelector)
+                        messageExpression: "'write metric: {name: %s%s} and target: {averageValue: ...} or target: {value: ...}; metricName, metricSelector, targetAverageValue and targetValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.metricSelector) ? ', selector: ...' : ''])"
+                        message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
+                    maxSampleAgeSeconds:
+                      description: "The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus."
+                      maximum: 86400
+                      minimum: 1
+                      type: integer
+                    name:
+                      description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: derived from the source, such as cpu."
                       maxLength: 63
                       type: string
                       x-kubernetes-validations:
                       - message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    object:
+                      description: >-
+                        A metric of one other object, such as an Ingress, from an adapter of the custom
+                        metrics API.
+                      properties:
+                        describedObject:
+                          description: The object that the metric describes, in the same namespace.
+                          properties:
+                            apiVersion:
+                              description: API group and version of the object, such as networking.k8s.io/v1. Default v1.
+                              maxLength: 317
+                              type: string
+                            kind:
+                              description: Kind of the object, such as Ingress.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            name:
+                              description: Name of the object.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
+                          required:
+                          - kind
+                          - name
+                          type: object
+                          nullable: true
+                        metric:
+                          description: The metric's name and selector.
+                          properties:
+                            name:
+                              description: Name of the metric.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
+                            selector:
+                              description: "A label selector for the metric's series. Default: all series."
+                              properties:
+                                matchExpressions:
+                                  description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
+                                  items:
+                                    properties:
+                                      key:
+                                        description: The label.
+                                        maxLength: 253
+                                        type: string
+                                      operator:
+                                        description: How the label's value is compared.
+                                        enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                        type: string
+                                      values:
+                                        description: Values, for In and NotIn.
+                                        items:
+                                          maxLength: 253
+                                          type: string
+                                        maxItems: 16
+                                        type: array
+                                        nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 16
+                                  type: array
+                                  nullable: true
+                                matchLabels:
+                                  additionalProperties:
+                                    maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
+                                  nullable: true
+                              type: object
+                              nullable: true
+                          required:
+                          - name
+                          type: object
+                          nullable: true
+                        target:
+                          description: "The target value: value (in total) or averageValue (for each replica)."
+                          properties:
+                            averageUtilization:
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            averageValue:
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            type:
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
+                              enum:
+                              - Utilization
+                              - AverageValue
+                              - Value
+                              type: string
+                            value:
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^0$|^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            apiVersion:
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
+                              type: string
+                              maxLength: 253
+                            kind:
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
+                              type: string
+                              maxLength: 253
+                            name:
+                              description: >-
+                                Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                                message that shows what to write instead.
+                              type: string
+                              maxLength: 253
+                          type: object
+                          anyOf:
+                          - required:
+                            - averageValue
+                          - required:
+                            - value
+                          - required:
+                            - kind
+                          nullable: true
+                        metricName:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: string
+                          maxLength: 253
+                        selector:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
+                        averageValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-preserve-unknown-fields: true
+                        targetValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                      not:
+                        anyOf:
+                        - required:
+                          - averageValue
+                        - required:
+                          - targetValue
+                        not:
+                          required:
+                          - metricName
+                      x-kubernetes-validations:
+                      - rule: >-
+                          has(self.describedObject) && has(self.metric) && has(self.target) &&
+                          !has(self.target.kind) && !has(self.metricName) && !has(self.selector)
+                        messageExpression: "'write describedObject: {apiVersion: ..., kind: ..., name: ...}, metric: {name: %s%s} and target: {value: ...}; target for the object, metricName, selector and targetValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.selector) ? ', selector: ...' : ''])"
+                        message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
+                    pods:
+                      description: |-
+                        A metric of each pod, from an adapter of the custom metrics API, such as prometheus-adapter.
+
+                        Example: `{metric: {name: requests-per-second}, target: {averageValue: 100}}`
+                      properties:
+                        metric:
+                          description: The metric's name and selector.
+                          properties:
+                            name:
+                              description: Name of the metric.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
+                            selector:
+                              description: "A label selector for the metric's series. Default: all series."
+                              properties:
+                                matchExpressions:
+                                  description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
+                                  items:
+                                    properties:
+                                      key:
+                                        description: The label.
+                                        maxLength: 253
+                                        type: string
+                                      operator:
+                                        description: How the label's value is compared.
+                                        enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                        type: string
+                                      values:
+                                        description: Values, for In and NotIn.
+                                        items:
+                                          maxLength: 253
+                                          type: string
+                                        maxItems: 16
+                                        type: array
+                                        nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 16
+                                  type: array
+                                  nullable: true
+                                matchLabels:
+                                  additionalProperties:
+                                    maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
+                                  nullable: true
+                              type: object
+                              nullable: true
+                          required:
+                          - name
+                          type: object
+                          nullable: true
+                        target:
+                          description: "The target value for each pod: set averageValue."
+                          properties:
+                            averageUtilization:
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            averageValue:
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            type:
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
+                              enum:
+                              - Utilization
+                              - AverageValue
+                              - Value
+                              type: string
+                            value:
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                          type: object
+                          oneOf:
+                          - required:
+                            - averageValue
+                          nullable: true
+                        metricName:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: string
+                          maxLength: 253
+                        selector:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
+                        targetAverageValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                      not:
+                        anyOf:
+                        - required:
+                          - targetAverageValue
+                        not:
+                          required:
+                          - metricName
+                      x-kubernetes-validations:
+                      - rule: >-
+                          has(self.metric) && has(self.target) && !has(self.metricName) &&
+                          !has(self.selector)
+                        messageExpression: "'write metric: {name: %s%s} and target: {averageValue: ...}; metricName, selector and targetAverageValue are older names'.format([has(self.metricName) ? self.metricName : '...', has(self.selector) ? ', selector: ...' : ''])"
+                        message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
+                      nullable: true
                     prometheus:
-                      description: The PromQL query that returns the metric's value. Required.
+                      description: A PromQL query. Set target next to prometheus, not inside it.
                       properties:
                         lookBackSeconds:
                           description: "How far the query looks back, in seconds: 1 to 86400. Set it only if the query uses a recording rule, because a recording rule hides its range. Default: the longest range in the query, plus the range of a subquery around it. A selector without a range counts as 300. Offsets do not count."
@@ -365,25 +999,108 @@ spec:
                           minLength: 1
                           type: string
                         series:
+                          additionalProperties:
+                            maxLength: 1024
+                            type: string
+                          description: |-
+                            Labels that select one series from a result that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must return one series.
+
+                            Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
+                          maxProperties: 16
                           type: object
-                          x-kubernetes-preserve-unknown-fields: true
-                          description: Only in v1beta1.
                           nullable: true
                         source:
-                          description: Only in v1beta1.
-                          type: string
+                          description: "Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use each. Without this field, the operator queries the source named default: the Prometheus that it was installed with."
                           maxLength: 63
+                          type: string
                           x-kubernetes-validations:
-                          - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                            message: >-
+                          - message: >-
                               must be the name that the administrator has given a source, such as team-a, and
                               not a URL
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                       required:
                       - query
                       type: object
+                      x-kubernetes-validations:
+                      - message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
+                        rule: "!has(self.series) || size(self.series) == 0 || !has(self.perPod)"
+                      nullable: true
+                    resource:
+                      description: |-
+                        CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests. averageValue compares their average usage with a quantity.
+
+                        Example: `{name: cpu, target: {averageUtilization: 60}}`
+                      properties:
+                        name:
+                          description: "Name of the resource: cpu or memory."
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        target:
+                          description: The target usage of the pods.
+                          properties:
+                            averageUtilization:
+                              description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            averageValue:
+                              description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                            type:
+                              description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
+                              enum:
+                              - Utilization
+                              - AverageValue
+                              - Value
+                              type: string
+                            value:
+                              description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
+                              exclusiveMinimum: true
+                              maxLength: 32
+                              minimum: 0
+                              pattern: >-
+                                ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                              x-kubernetes-preserve-unknown-fields: true
+                          type: object
+                          oneOf:
+                          - required:
+                            - averageUtilization
+                          - required:
+                            - averageValue
+                          nullable: true
+                        targetAverageUtilization:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          type: integer
+                          minimum: -2147483648
+                          maximum: 2147483647
+                        targetAverageValue:
+                          description: >-
+                            Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                            message that shows what to write instead.
+                          x-kubernetes-int-or-string: true
+                          maxLength: 32
+                      required:
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - rule: >-
+                          has(self.target) && !has(self.targetAverageUtilization) &&
+                          !has(self.targetAverageValue)
+                        messageExpression: "has(self.targetAverageUtilization) ? 'write target: {averageUtilization: %d} instead of targetAverageUtilization'.format([self.targetAverageUtilization]) : has(self.targetAverageValue) ? 'write target: {averageValue: %s} instead of targetAverageValue'.format([self.targetAverageValue]) : 'needs a target, such as target: {averageUtilization: 60}'"
+                        message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
                       nullable: true
                     target:
-                      description: The target value of the metric. Set exactly one of value and averageValue.
+                      description: >-
+                        The target value for the result of the PromQL query. Set exactly one of value
+                        and averageValue. Other types of metric have their own, nested target field.
                       properties:
                         averageValue:
                           description: |-
@@ -411,13 +1128,26 @@ spec:
                           set exactly one of value (the query's result itself) and averageValue (the
                           result divided by the replicas)
                         rule: has(self.value) != has(self.averageValue)
+                      nullable: true
+                    type:
+                      description: >-
+                        The type of the source, as in a HorizontalPodAutoscaler. Optional. It must
+                        match the field that is set, such as resource.
+                      enum:
+                      - Prometheus
+                      - Resource
+                      - ContainerResource
+                      - Pods
+                      - Object
+                      - External
+                      type: string
                     whenMissing:
                       description: |-
-                        How to treat a query result with no series. Default Hold.
+                        How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero once a metric has had series, and a 0 from an adapter means that there is no work.
 
-                        Hold: the load is unknown, so the target does not scale down.
+                        Hold: the load is unknown, so the target does not scale down, and a sleeping one gets one replica after five minutes. If you set Hold explicitly, a 0 from an adapter also keeps the last replica.
 
-                        Zero: there is no load. This applies only if Prometheus has been responding, and has had an up series, for the query's whole lookback (see lookBackSeconds). It does not apply while a scrape target that supplied the query's series is down. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
+                        Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that supplied the query's series is down, or while a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
                         Ignore: the decision is made without this metric.
                       enum:
@@ -436,80 +1166,49 @@ spec:
                       - Hold
                       - Zero
                       type: string
-                    activationValue:
-                      description: Only in v1beta1.
-                      maxLength: 32
-                      x-kubernetes-int-or-string: true
-                      x-kubernetes-validations:
-                      - rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
-                        message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
-                    containerResource:
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                      description: Only in v1beta1.
-                      nullable: true
-                    dataChecks:
-                      description: Only in v1beta1.
-                      type: string
-                      enum:
-                      - Enabled
-                      - Disabled
-                    external:
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                      description: Only in v1beta1.
-                      nullable: true
-                    maxSampleAgeSeconds:
-                      description: Only in v1beta1.
-                      type: integer
-                      maximum: 86400
-                      minimum: 1
-                    object:
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                      description: Only in v1beta1.
-                      nullable: true
-                    pods:
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                      description: Only in v1beta1.
-                      nullable: true
-                    resource:
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                      description: Only in v1beta1.
-                      nullable: true
-                    type:
-                      description: Only in v1beta1.
-                      type: string
-                      enum:
-                      - Prometheus
-                      - Resource
-                      - ContainerResource
-                      - Pods
-                      - Object
-                      - External
-                  required:
-                  - name
-                  - target
                   type: object
                   x-kubernetes-validations:
-                  - message: "a metric needs a source: set prometheus.query"
-                    rule: has(self.prometheus)
+                  - message: >-
+                      a metric needs exactly one of prometheus, resource, containerResource, pods,
+                      object or external
+                    rule: "[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1"
+                  - fieldPath: .type
+                    message: "type does not match the field that is set: leave type out, or make the two agree"
+                    rule: "!has(self.type) || (self.type == 'Prometheus' ? has(self.prometheus) : self.type == 'Resource' ? has(self.resource) : self.type == 'ContainerResource' ? has(self.containerResource) : self.type == 'Pods' ? has(self.pods) : self.type == 'Object' ? has(self.object) : has(self.external))"
+                  - message: >-
+                      put target beside prometheus; for other types of metric put it inside, as in
+                      resource.target
+                    rule: has(self.prometheus) == has(self.target)
                   - message: "with perPod, set target.averageValue: the target value for each pod"
-                    rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || has(self.target.averageValue)"
+                    rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
+                  - fieldPath: .maxSampleAgeSeconds
+                    message: for a query, put maxSampleAgeSeconds inside prometheus
+                    rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"
+                  - fieldPath: .activationValue
+                    message: "a per-pod metric cannot wake a target: activationValue is for external, object and queries without perPod"
+                    rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
+                  - fieldPath: .dataChecks
+                    message: dataChecks is only for a PromQL query
+                    rule: "!has(self.dataChecks) || has(self.prometheus)"
                 maxItems: 8
-                minItems: 1
                 type: array
-                x-kubernetes-list-map-keys:
-                - name
-                x-kubernetes-list-type: map
+                x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: each name must be unique in the list
+                  rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
                 nullable: true
               minReplicas:
                 default: 1
-                description: "The minimum number of replicas: at least 1, default 1. If a user scales the target to 0, the autoscaler pauses and leaves the target at 0."
+                description: |-
+                  The minimum number of replicas. Default 1.
+
+                  0: the target is scaled to zero while there is no work, and scales up when a metric is above its activationValue. This needs a queue, or a metric that has a value without pods: external, object, or a PromQL query about something other than the target's own pods. Nothing buffers requests meanwhile, so use it for queue consumers and the like.
+
+                  Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.
+
+                  If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
                 maximum: 2147483647
-                minimum: 1
+                minimum: 0
                 type: integer
               mode:
                 default: Active
@@ -526,6 +1225,133 @@ spec:
                 - DryRun
                 - Paused
                 type: string
+              ownerCheck:
+                description: >-
+                  Whether the operator leaves the target alone if another controller owns it and
+                  has set its replica count. Set Disabled if that owner sets only the initial
+                  count, as Flagger does with an autoscalerRef. If the owner keeps reverting the
+                  operator's changes, the operator reports Contended, and only scales up. Default Enabled.
+                enum:
+                - Enabled
+                - Disabled
+                type: string
+              queue:
+                description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
+                properties:
+                  activationValue:
+                    description: >-
+                      The threshold for scaling from zero. It applies only if minReplicas is 0. The
+                      target stays at zero until more jobs than this wait. A quantity of 0 or above.
+                      Default 0.
+                    maxLength: 32
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                      rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
+                  arrivals:
+                    description: |-
+                      A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or do not report the jobs in progress.
+
+                      Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  completed:
+                    description: >-
+                      A PromQL query for the jobs that end per second, including failed ones. The
+                      duration of a job is running divided by completed. Leave it out if jobs take longer
+                      than drainSeconds. An empty result counts as 0.
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  dataChecks:
+                    description: "Whether the operator probes the series behind these queries before it scales, as for a metric. Default: spec.dataChecks, or else Enabled."
+                    enum:
+                    - Enabled
+                    - Disabled
+                    type: string
+                  drainSeconds:
+                    description: "The time in which a backlog should be cleared: 1 to 86400 seconds. Default 60. A job can wait longer, for example while a pod starts."
+                    maximum: 86400
+                    minimum: 1
+                    type: integer
+                  jobSeconds:
+                    description: "The mean duration of a job while none can be measured, in seconds: above 0, and at most 86400. A number such as 0.2, not a quantity. Required with arrivals. Without any duration, each waiting job gets a slot."
+                    exclusiveMinimum: true
+                    maximum: 86400
+                    minimum: 0
+                    type: number
+                  jobSecondsFrom:
+                    description: >-
+                      A PromQL query for the mean duration of a job in seconds. Only with arrivals.
+                      jobSeconds applies while the result is empty, NaN or 0.
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  jobsPerReplica:
+                    description: "The number of jobs that one replica runs at once: 1 to 1000000. Default 1."
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                  running:
+                    description: |-
+                      A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
+
+                      Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  source:
+                    description: "Name of the source that receives these queries, and those of busyPods and maxReplicasFrom. Default: the source named default."
+                    maxLength: 63
+                    type: string
+                    x-kubernetes-validations:
+                    - message: >-
+                        must be the name that the administrator has given a source, such as team-a, and
+                        not a URL
+                      rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                  waiting:
+                    description: |-
+                      A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have fetched but not finished.
+
+                      Example: `sum(redis_key_size{namespace="shop",key="celery"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  whenMissing:
+                    description: How to treat an empty result of waiting, as for a metric. Default Hold.
+                    enum:
+                    - Hold
+                    - Zero
+                    - Ignore
+                    type: string
+                required:
+                - waiting
+                type: object
+                x-kubernetes-validations:
+                - message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
+                  rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
+                nullable: true
+              readyPolicy:
+                description: >-
+                  Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for
+                  that condition. So with RequireMetrics, a Prometheus outage or a new service
+                  without series fails the application's release. Scaling is the same with both values.
+                  Default IgnoreMetrics.
+                enum:
+                - RequireMetrics
+                - IgnoreMetrics
+                type: string
+              rebalance:
+                description: "Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the field is added. The operator disconnects clients of the fullest member until every member has 0.5 to 1.2 times the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: only the clients of a leaving member are moved."
+                properties:
+                  clientsPerSecond:
+                    default: 10
+                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32. Default 10."
+                    maximum: 32
+                    minimum: 1
+                    type: integer
+                type: object
               scaleTargetRef:
                 description: |-
                   The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. Only the version in apiVersion can be changed. For another group, kind or name, create a new MetricAutoscaler.
@@ -576,125 +1402,98 @@ spec:
                     self.kind == oldSelf.kind && self.name == oldSelf.name &&
                     self.apiVersion.substring(0, self.apiVersion.indexOf('/') + 1) == oldSelf.apiVersion.substring(0,
                     oldSelf.apiVersion.indexOf('/') + 1)
-              timeZone:
-                description: Only in v1beta1.
-                type: string
-                maxLength: 64
               schedules:
-                description: Only in v1beta1.
-                type: array
+                description: |-
+                  Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where periods overlap, the largest minimum and the smallest maximum apply.
+
+                  Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
                 items:
-                  type: object
-                  required:
-                  - from
-                  - name
-                  - until
                   properties:
                     days:
                       description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
-                      type: array
                       items:
-                        type: string
                         maxLength: 64
+                        type: string
                       maxItems: 32
+                      type: array
                       nullable: true
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
-                      type: array
                       items:
-                        type: string
                         maxLength: 64
+                        type: string
                       maxItems: 64
+                      type: array
                       nullable: true
                     from:
                       description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
-                      type: string
                       maxLength: 64
+                      type: string
                     maxReplicas:
                       description: >-
                         The maximum number of replicas during the period. It overrides
                         spec.minReplicas, but cannot raise spec.maxReplicas. With 0, the target is off until the period
                         ends.
-                      type: integer
                       maximum: 2147483647
                       minimum: 0
+                      type: integer
                     minReplicas:
                       description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas."
-                      type: integer
                       maximum: 2147483647
                       minimum: 1
+                      type: integer
                     name:
                       description: >-
                         Name of the schedule, unique in the list. The status and the events use it. At
                         most 63 characters.
-                      type: string
                       maxLength: 63
                       minLength: 1
+                      type: string
                     until:
                       description: >-
                         The end of the period, in the same form as from. A time of day that is not
                         after from is on the next day.
-                      type: string
                       maxLength: 64
+                      type: string
+                  required:
+                  - from
+                  - name
+                  - until
+                  type: object
                   x-kubernetes-validations:
-                  - rule: has(self.minReplicas) || has(self.maxReplicas)
-                    message: a schedule needs minReplicas, maxReplicas or both
-                  - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
+                  - message: a schedule needs minReplicas, maxReplicas or both
+                    rule: has(self.minReplicas) || has(self.maxReplicas)
+                  - fieldPath: .minReplicas
                     message: minReplicas must not be larger than maxReplicas
-                    fieldPath: .minReplicas
+                    rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
                 maxItems: 32
+                type: array
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
                 nullable: true
-              forecast:
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-                description: Only in v1beta1.
-                nullable: true
-              busyPods:
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-                description: Only in v1beta1.
-                nullable: true
-              maxReplicasFrom:
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-                description: Only in v1beta1.
-                nullable: true
-              queue:
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-                description: Only in v1beta1.
-                nullable: true
-              dataChecks:
-                description: Only in v1beta1.
+              timeZone:
+                description: >-
+                  The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast
+                  uses it to compare the same time of day across daylight saving changes, and
+                  defaults to UTC.
+                maxLength: 64
                 type: string
-                enum:
-                - Enabled
-                - Disabled
-              ownerCheck:
-                description: Only in v1beta1.
-                type: string
-                enum:
-                - Enabled
-                - Disabled
-              rebalance:
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-                description: Only in v1beta1.
-              readyPolicy:
-                description: Only in v1beta1.
-                type: string
-                enum:
-                - RequireMetrics
-                - IgnoreMetrics
+              targetCPUUtilizationPercentage:
+                description: >-
+                  Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
+                  message that shows what to write instead.
+                type: integer
+                minimum: -2147483648
+                maximum: 2147483647
             required:
             - maxReplicas
-            - metrics
             - scaleTargetRef
             type: object
             x-kubernetes-validations:
+            - rule: "!has(self.targetCPUUtilizationPercentage)"
+              messageExpression: "'write metrics: [{resource: {name: cpu, target: {averageUtilization: %d}}}] instead of targetCPUUtilizationPercentage'.format([self.targetCPUUtilizationPercentage])"
+              message: a field is missing, or has its old name from autoscaling/v1 or v2beta1
             - fieldPath: .minReplicas
               messageExpression: "'minReplicas (%d) must not be larger than maxReplicas (%d)'.format([self.minReplicas, self.maxReplicas])"
               rule: self.minReplicas <= self.maxReplicas
@@ -704,10 +1503,52 @@ spec:
             - fieldPath: .membership
               message: "membership is only for a StatefulSet: its pods have an order, and the highest one is the member that leaves"
               rule: "!has(self.membership) || (self.scaleTargetRef.kind == 'StatefulSet' && self.scaleTargetRef.apiVersion.startsWith('apps/'))"
-            - rule: has(self.metrics)
-              message: v1alpha1 needs a metric
-              fieldPath: .metrics
-              reason: FieldValueRequired
+            - fieldPath: .minReplicas
+              message: "with membership the last member cannot leave: minReplicas must be at least 1"
+              rule: "!has(self.membership) || self.minReplicas > 0"
+            - fieldPath: .minReplicas
+              message: >-
+                with minReplicas 0 a metric must be able to wake the target, or a schedule must
+                have a minReplicas. Such a metric is a queue, external, object, or prometheus
+                without perPod; the other types have no value without pods
+              rule: >-
+                self.minReplicas > 0 || has(self.queue) || (has(self.metrics) &&
+                self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) &&
+                !has(m.prometheus.perPod)))) || (has(self.schedules) && self.schedules.exists(s,
+                has(s.minReplicas)))
+            - fieldPath: .behavior.scaleUp.selectPolicy
+              message: "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled"
+              rule: >-
+                self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) ||
+                !has(self.behavior.scaleUp.selectPolicy) || self.behavior.scaleUp.selectPolicy !=
+                'Disabled'
+            - fieldPath: .timeZone
+              message: schedules need a timeZone, such as Europe/Berlin or UTC
+              rule: "!has(self.schedules) || size(self.schedules) == 0 || has(self.timeZone)"
+            - fieldPath: .schedules
+              message: the minReplicas of a schedule must not be larger than spec.maxReplicas
+              rule: "!has(self.schedules) || self.schedules.all(s, !has(s.minReplicas) || s.minReplicas <= self.maxReplicas)"
+            - fieldPath: .schedules
+              message: "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1"
+              rule: "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)"
+            - fieldPath: .busyPods
+              message: >-
+                busyPods cannot be combined with membership, which drains each member before
+                its pod is removed
+              rule: "!has(self.busyPods) || !has(self.membership)"
+            - fieldPath: .ownerCheck
+              message: >-
+                ownerCheck cannot be Disabled with membership, because an owner that lowers the
+                replicas removes members without a drain
+              rule: "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)"
+            - fieldPath: .rebalance
+              message: >-
+                rebalance requires membership, because the profile has the requests that move
+                clients
+              rule: "!has(self.rebalance) || has(self.membership)"
+            - fieldPath: .metrics
+              message: "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name"
+              rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica
@@ -835,15 +1676,31 @@ spec:
                         if there is no value.
                       maxLength: 64
                       type: string
+                    type:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
+                    resource:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
+                    containerResource:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
+                    pods:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
+                    object:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
+                    external:
+                      description: Only in a HorizontalPodAutoscaler. Ignored.
+                      x-kubernetes-preserve-unknown-fields: true
                   required:
                   - name
                   - reading
                   type: object
                 maxItems: 8
                 type: array
-                x-kubernetes-list-map-keys:
-                - name
-                x-kubernetes-list-type: map
+                x-kubernetes-list-type: atomic
               currentReplicas:
                 description: >-
                   The replica count in the spec of the target when the operator last read it.
@@ -865,6 +1722,13 @@ spec:
                   while a change is in progress, if a change is rejected, or if mode is DryRun.
                 format: int32
                 type: integer
+              effectiveMode:
+                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+                enum:
+                - Active
+                - DryRun
+                - Paused
+                type: string
               history:
                 description: >-
                   Past recommendations and changes, in a compact format. The operator restores
@@ -1033,6 +1897,20 @@ spec:
                 - phase
                 - record
                 type: object
+              operatorLease:
+                description: >-
+                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
+                  Lease has no holder or has expired, the operator is not running, and this status is
+                  outdated.
+                maxLength: 317
+                type: string
+              queriesWithSeries:
+                description: >-
+                  The digests of the queries that have had series, if a query can return a
+                  default value such as vector(0). That value causes no scale-down until a metric has had
+                  series.
+                maxLength: 128
+                type: string
               readiness:
                 description: >-
                   The peak number of Ready replicas, and since when there have been fewer, in a
@@ -1040,6 +1918,28 @@ spec:
                   even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
                 type: string
+              readinessLoss:
+                description: >-
+                  The replicas that turned unready, and their recent recoveries, in a compact
+                  format. They can block a scale-down, even after a restart of the operator.
+                maxLength: 256
+                type: string
+              rebalance:
+                description: "With spec.rebalance: the times of past rebalances."
+                properties:
+                  lastTime:
+                    description: >-
+                      When the last rebalance began, if it has ended and no leave was aborted since.
+                      Another one is due if this field is missing, or if a member has started since.
+                    format: date-time
+                    type: string
+                  lastTimeAfterRestart:
+                    description: >-
+                      When the last rebalance began that a member's restart had caused. Restarts
+                      cause at most one an hour.
+                    format: date-time
+                    type: string
+                type: object
               replicaCap:
                 description: The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
                 maximum: 2147483647
@@ -1051,6 +1951,23 @@ spec:
                   spec.maxReplicasFrom fails.
                 format: date-time
                 type: string
+              replicasReset:
+                description: The last time that another writer reset the replica count.
+                properties:
+                  lastTime:
+                    description: When the operator found the reset.
+                    format: date-time
+                    type: string
+                  repeatedUntil:
+                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
+                    format: date-time
+                    type: string
+                  replicas:
+                    description: The replica count that the other writer set.
+                    maximum: 2147483647
+                    minimum: 0
+                    type: integer
+                type: object
               scaleDownWaitingSince:
                 description: >-
                   The time since which spec.busyPods has delayed a scale-down. The longest wait
@@ -1083,66 +2000,9 @@ spec:
                   kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
-              effectiveMode:
-                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
-                type: string
-                enum:
-                - Active
-                - DryRun
-                - Paused
-              operatorLease:
-                description: >-
-                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
-                  Lease has no holder or has expired, the operator is not running, and this status is
-                  outdated.
-                type: string
-                maxLength: 317
-              queriesWithSeries:
-                description: >-
-                  The digests of the queries that have had series, if a query can return a
-                  default value such as vector(0). That value causes no scale-down until a metric has had
-                  series.
-                type: string
-                maxLength: 128
-              readinessLoss:
-                description: >-
-                  The replicas that turned unready, and their recent recoveries, in a compact
-                  format. They can block a scale-down, even after a restart of the operator.
-                type: string
-                maxLength: 256
-              rebalance:
-                description: "With spec.rebalance: the times of past rebalances."
-                type: object
-                properties:
-                  lastTime:
-                    description: >-
-                      When the last rebalance began, if it has ended and no leave was aborted since.
-                      Another one is due if this field is missing, or if a member has started since.
-                    type: string
-                    format: date-time
-                  lastTimeAfterRestart:
-                    description: >-
-                      When the last rebalance began that a member's restart had caused. Restarts
-                      cause at most one an hour.
-                    type: string
-                    format: date-time
-              replicasReset:
-                description: The last time that another writer reset the replica count.
-                type: object
-                properties:
-                  lastTime:
-                    description: When the operator found the reset.
-                    type: string
-                    format: date-time
-                  repeatedUntil:
-                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
-                    type: string
-                    format: date-time
-                  replicas:
-                    description: The replica count that the other writer set.
-                    type: integer
-                    maximum: 2147483647
-                    minimum: 0
+              currentCPUUtilizationPercentage:
+                description: Only in a HorizontalPodAutoscaler. Ignored.
+                x-kubernetes-preserve-unknown-fields: true
             type: object
             default:
               observedGeneration: -1
@@ -1151,9 +2011,10 @@ spec:
         title: MetricAutoscaler
         type: object
     served: true
-    storage: true
+    storage: false
     subresources:
       status: {}
+    deprecated: true
   - additionalPrinterColumns:
     - description: Kind of the target.
       jsonPath: .spec.scaleTargetRef.kind
@@ -1364,6 +2225,27 @@ spec:
                     nullable: true
                 type: object
                 nullable: true
+              busyPods:
+                description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
+                properties:
+                  maxWaitSeconds:
+                    description: "The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the smallest values are removed. With 0, the operator only prefers idle pods."
+                    maximum: 86400
+                    minimum: 0
+                    type: integer
+                  query:
+                    description: |-
+                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                required:
+                - maxWaitSeconds
+                - query
+                type: object
+                nullable: true
               cooldown:
                 description: "How long to wait after each change of the replica count. Default: no cooldown."
                 properties:
@@ -1384,6 +2266,12 @@ spec:
                     type: integer
                 type: object
                 nullable: true
+              dataChecks:
+                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the queries of the data checks. Default Enabled."
+                enum:
+                - Enabled
+                - Disabled
+                type: string
               fallback:
                 description: "A minimum number of replicas that applies when no metric has been readable for some time. Default: none, so the target keeps its current replicas."
                 properties:
@@ -1402,6 +2290,25 @@ spec:
                 - minReplicas
                 type: object
                 nullable: true
+              forecast:
+                description: >-
+                  Adds replicas before a load that repeats daily, so that they are Ready when it
+                  arrives. The forecast uses the last seven days of each query that has
+                  target.averageValue, and neither perPod nor series. It never lowers the replica count. Use
+                  kubectl mas replay --suggest to find out whether it suits your load.
+                properties:
+                  readyAfterSeconds:
+                    description: >-
+                      Seconds from a scale-up until the new pod is Ready, including a new node if one
+                      is usually needed. From 0 to 3600. The minimum of each schedule also starts this
+                      much earlier.
+                    maximum: 3600
+                    minimum: 0
+                    type: integer
+                required:
+                - readyAfterSeconds
+                type: object
+                nullable: true
               intervalSeconds:
                 default: 15
                 description: "Seconds between evaluations: 1 to 3600, default 15. The operator raises a shorter interval to its own minimum (--min-interval, 5 seconds by default), and reports that in the status. An interval shorter than the scrape interval of the metrics has no advantage."
@@ -1416,6 +2323,24 @@ spec:
                 x-kubernetes-validations:
                 - message: "maxReplicas must be at least 1: to stop the workload, run kubectl scale --replicas=0 on it, which pauses the autoscaler"
                   rule: self != 0
+              maxReplicasFrom:
+                description: >-
+                  Caps what the metrics and the forecast recommend, for example at the number of
+                  Kafka partitions. The cap applies before the stabilization window, and never goes
+                  below minReplicas or a scheduled minimum.
+                properties:
+                  query:
+                    description: |-
+                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
+
+                      Example: `max(kafka_topic_partitions{namespace="shop",topic="orders"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                required:
+                - query
+                type: object
+                nullable: true
               membership:
                 description: |-
                   Scales a StatefulSet whose pods are members of a cluster, such as brokers, by one member at a time. A member leaves the cluster before its pod is removed. A new member joins the cluster before the next pod is added. Default: none, so the replica count is changed in one step.
@@ -1447,9 +2372,7 @@ spec:
                   The metrics of a HorizontalPodAutoscaler (autoscaling/v2) can be pasted. Example, 60 percent of the CPU that the pods request: `{resource: {name: cpu, target: {averageUtilization: 60}}}`
 
                   Example, 100 messages per second for each replica: `{name: publish-rate, prometheus: {query: 'sum(rate(vernemq_mqtt_publish_received{namespace="messaging"}[4m]))'}, target: {averageValue: 100}}`
-                type: array
                 items:
-                  type: object
                   properties:
                     activationValue:
                       description: >-
@@ -1460,37 +2383,32 @@ spec:
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
-                      - rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
-                        message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                      - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                        rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
                     containerResource:
                       description: |-
                         CPU or memory of one container in each pod, from metrics-server.
 
                         Example: `{name: cpu, container: app, target: {averageUtilization: 60}}`
-                      type: object
-                      required:
-                      - container
-                      - name
                       properties:
                         container:
                           description: Name of the container.
-                          type: string
                           maxLength: 63
                           minLength: 1
+                          type: string
                         name:
                           description: "Name of the resource: cpu or memory."
-                          type: string
                           maxLength: 253
                           minLength: 1
+                          type: string
                         target:
                           description: The target usage of the containers.
-                          type: object
                           properties:
                             averageUtilization:
                               description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
-                              type: integer
                               maximum: 2147483647
                               minimum: 1
+                              type: integer
                             averageValue:
                               description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1501,11 +2419,11 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                             type:
                               description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
-                              type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
+                              type: string
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1514,6 +2432,7 @@ spec:
                               pattern: >-
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
+                          type: object
                           oneOf:
                           - required:
                             - averageUtilization
@@ -1533,6 +2452,10 @@ spec:
                             message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
+                      required:
+                      - container
+                      - name
+                      type: object
                       x-kubernetes-validations:
                       - rule: >-
                           has(self.target) && !has(self.targetAverageUtilization) &&
@@ -1547,85 +2470,83 @@ spec:
                         Enabled: stale or lost data does not scale the target down, and series that have ended do not scale it up.
 
                         Disabled: the operator sends no probes, and scales on the query's result. whenMissing and whenNaN apply at once. The operator assumes that the metric can scale the target up from zero. A failed query, or a response with a warning, still blocks scaling down.
-                      type: string
                       enum:
                       - Enabled
                       - Disabled
+                      type: string
                     external:
                       description: |-
                         A metric of something outside the cluster, such as a queue, from an adapter of the external metrics API.
 
                         Example: `{metric: {name: queue-length, selector: {matchLabels: {queue: orders}}}, target: {averageValue: 30}}`
-                      type: object
                       properties:
                         metric:
                           description: The metric's name and selector.
-                          type: object
-                          required:
-                          - name
                           properties:
                             name:
                               description: Name of the metric.
-                              type: string
                               maxLength: 253
                               minLength: 1
+                              type: string
                               x-kubernetes-validations:
-                              - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
-                                message: name must not contain '/' or '%', and must not be '.' or '..'
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                             selector:
                               description: "A label selector for the metric's series. Default: all series."
-                              type: object
                               properties:
                                 matchExpressions:
                                   description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
-                                  type: array
                                   items:
-                                    type: object
-                                    required:
-                                    - key
-                                    - operator
                                     properties:
                                       key:
                                         description: The label.
-                                        type: string
                                         maxLength: 253
+                                        type: string
                                       operator:
                                         description: How the label's value is compared.
-                                        type: string
                                         enum:
                                         - In
                                         - NotIn
                                         - Exists
                                         - DoesNotExist
+                                        type: string
                                       values:
                                         description: Values, for In and NotIn.
-                                        type: array
                                         items:
-                                          type: string
                                           maxLength: 253
+                                          type: string
                                         maxItems: 16
+                                        type: array
                                         nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
                                   maxItems: 16
+                                  type: array
                                   nullable: true
                                 matchLabels:
-                                  description: Labels with the value that they must have.
-                                  type: object
-                                  maxProperties: 16
                                   additionalProperties:
-                                    type: string
                                     maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
                                   nullable: true
+                              type: object
                               nullable: true
+                          required:
+                          - name
+                          type: object
                           nullable: true
                         target:
                           description: "The target value for the sum of the metric's values: value (in total) or averageValue (for each replica)."
-                          type: object
                           properties:
                             averageUtilization:
                               description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
-                              type: integer
                               maximum: 2147483647
                               minimum: 1
+                              type: integer
                             averageValue:
                               description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1636,11 +2557,11 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                             type:
                               description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
-                              type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
+                              type: string
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1649,6 +2570,7 @@ spec:
                               pattern: >-
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
+                          type: object
                           oneOf:
                           - required:
                             - averageValue
@@ -1678,6 +2600,7 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
+                      type: object
                       not:
                         anyOf:
                         - required:
@@ -1696,115 +2619,113 @@ spec:
                       nullable: true
                     maxSampleAgeSeconds:
                       description: "The maximum age of a sample from metrics-server or an adapter, in seconds: 1 to 86400. An older sample is ignored. Default: 180 for CPU and memory, 600 for the others. For a query, set this field inside prometheus."
-                      type: integer
                       maximum: 86400
                       minimum: 1
+                      type: integer
                     name:
                       description: "Name of the metric, unique in the list. The status, the events and the operator's own metrics use it. A DNS label of at most 63 characters, such as publish-rate. Default: derived from the source, such as cpu."
-                      type: string
                       maxLength: 63
+                      type: string
                       x-kubernetes-validations:
-                      - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                        message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
+                      - message: "name must be a DNS label: lower case letters, digits and '-', with a letter or digit first and last"
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                     object:
                       description: >-
                         A metric of one other object, such as an Ingress, from an adapter of the custom
                         metrics API.
-                      type: object
                       properties:
                         describedObject:
                           description: The object that the metric describes, in the same namespace.
-                          type: object
-                          required:
-                          - kind
-                          - name
                           properties:
                             apiVersion:
                               description: API group and version of the object, such as networking.k8s.io/v1. Default v1.
-                              type: string
                               maxLength: 317
+                              type: string
                             kind:
                               description: Kind of the object, such as Ingress.
-                              type: string
                               maxLength: 63
                               minLength: 1
+                              type: string
                             name:
                               description: Name of the object.
-                              type: string
                               maxLength: 253
                               minLength: 1
+                              type: string
                               x-kubernetes-validations:
-                              - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
-                                message: name must not contain '/' or '%', and must not be '.' or '..'
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
+                          required:
+                          - kind
+                          - name
+                          type: object
                           nullable: true
                         metric:
                           description: The metric's name and selector.
-                          type: object
-                          required:
-                          - name
                           properties:
                             name:
                               description: Name of the metric.
-                              type: string
                               maxLength: 253
                               minLength: 1
+                              type: string
                               x-kubernetes-validations:
-                              - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
-                                message: name must not contain '/' or '%', and must not be '.' or '..'
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                             selector:
                               description: "A label selector for the metric's series. Default: all series."
-                              type: object
                               properties:
                                 matchExpressions:
                                   description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
-                                  type: array
                                   items:
-                                    type: object
-                                    required:
-                                    - key
-                                    - operator
                                     properties:
                                       key:
                                         description: The label.
-                                        type: string
                                         maxLength: 253
+                                        type: string
                                       operator:
                                         description: How the label's value is compared.
-                                        type: string
                                         enum:
                                         - In
                                         - NotIn
                                         - Exists
                                         - DoesNotExist
+                                        type: string
                                       values:
                                         description: Values, for In and NotIn.
-                                        type: array
                                         items:
-                                          type: string
                                           maxLength: 253
+                                          type: string
                                         maxItems: 16
+                                        type: array
                                         nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
                                   maxItems: 16
+                                  type: array
                                   nullable: true
                                 matchLabels:
-                                  description: Labels with the value that they must have.
-                                  type: object
-                                  maxProperties: 16
                                   additionalProperties:
-                                    type: string
                                     maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
                                   nullable: true
+                              type: object
                               nullable: true
+                          required:
+                          - name
+                          type: object
                           nullable: true
                         target:
                           description: "The target value: value (in total) or averageValue (for each replica)."
-                          type: object
                           properties:
                             averageUtilization:
                               description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
-                              type: integer
                               maximum: 2147483647
                               minimum: 1
+                              type: integer
                             averageValue:
                               description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1815,11 +2736,11 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                             type:
                               description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
-                              type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
+                              type: string
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               maxLength: 32
@@ -1845,6 +2766,7 @@ spec:
                                 message that shows what to write instead.
                               type: string
                               maxLength: 253
+                          type: object
                           anyOf:
                           - required:
                             - averageValue
@@ -1876,6 +2798,7 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
+                      type: object
                       not:
                         anyOf:
                         - required:
@@ -1897,76 +2820,74 @@ spec:
                         A metric of each pod, from an adapter of the custom metrics API, such as prometheus-adapter.
 
                         Example: `{metric: {name: requests-per-second}, target: {averageValue: 100}}`
-                      type: object
                       properties:
                         metric:
                           description: The metric's name and selector.
-                          type: object
-                          required:
-                          - name
                           properties:
                             name:
                               description: Name of the metric.
-                              type: string
                               maxLength: 253
                               minLength: 1
+                              type: string
                               x-kubernetes-validations:
-                              - rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
-                                message: name must not contain '/' or '%', and must not be '.' or '..'
+                              - message: name must not contain '/' or '%', and must not be '.' or '..'
+                                rule: "!self.contains('/') && !self.contains('%') && self != '.' && self != '..'"
                             selector:
                               description: "A label selector for the metric's series. Default: all series."
-                              type: object
                               properties:
                                 matchExpressions:
                                   description: "Conditions on labels: a key, an operator (In, NotIn, Exists, DoesNotExist) and its values."
-                                  type: array
                                   items:
-                                    type: object
-                                    required:
-                                    - key
-                                    - operator
                                     properties:
                                       key:
                                         description: The label.
-                                        type: string
                                         maxLength: 253
+                                        type: string
                                       operator:
                                         description: How the label's value is compared.
-                                        type: string
                                         enum:
                                         - In
                                         - NotIn
                                         - Exists
                                         - DoesNotExist
+                                        type: string
                                       values:
                                         description: Values, for In and NotIn.
-                                        type: array
                                         items:
-                                          type: string
                                           maxLength: 253
+                                          type: string
                                         maxItems: 16
+                                        type: array
                                         nullable: true
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
                                   maxItems: 16
+                                  type: array
                                   nullable: true
                                 matchLabels:
-                                  description: Labels with the value that they must have.
-                                  type: object
-                                  maxProperties: 16
                                   additionalProperties:
-                                    type: string
                                     maxLength: 253
+                                    type: string
+                                  description: Labels with the value that they must have.
+                                  maxProperties: 16
+                                  type: object
                                   nullable: true
+                              type: object
                               nullable: true
+                          required:
+                          - name
+                          type: object
                           nullable: true
                         target:
                           description: "The target value for each pod: set averageValue."
-                          type: object
                           properties:
                             averageUtilization:
                               description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
-                              type: integer
                               maximum: 2147483647
                               minimum: 1
+                              type: integer
                             averageValue:
                               description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1977,11 +2898,11 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                             type:
                               description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
-                              type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
+                              type: string
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -1990,6 +2911,7 @@ spec:
                               pattern: >-
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
+                          type: object
                           oneOf:
                           - required:
                             - averageValue
@@ -2012,6 +2934,7 @@ spec:
                             Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
                             message that shows what to write instead.
                           x-kubernetes-preserve-unknown-fields: true
+                      type: object
                       not:
                         anyOf:
                         - required:
@@ -2028,20 +2951,17 @@ spec:
                       nullable: true
                     prometheus:
                       description: A PromQL query. Set target next to prometheus, not inside it.
-                      type: object
-                      required:
-                      - query
                       properties:
                         lookBackSeconds:
                           description: "How far the query looks back, in seconds: 1 to 86400. Set it only if the query uses a recording rule, because a recording rule hides its range. Default: the longest range in the query, plus the range of a subquery around it. A selector without a range counts as 300. Offsets do not count."
-                          type: integer
                           maximum: 86400
                           minimum: 1
+                          type: integer
                         maxSampleAgeSeconds:
                           description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds)."
-                          type: integer
                           maximum: 86400
                           minimum: 1
+                          type: integer
                         perPod:
                           description: |-
                             Set this if the query returns one series for each pod. Two labels of each series identify the pod. Without perPod, the result must be one number.
@@ -2051,77 +2971,76 @@ spec:
                             The range of a rate needs four scrapes if the series are pushed or come from cAdvisor.
 
                             Example of a query: `sum by (namespace, pod) (rate(http_requests_total{namespace="shop"}[2m]))`
-                          type: object
                           properties:
                             namespaceLabel:
                               description: "Label with the namespace of the pod. It is needed because StatefulSets in different namespaces can have pods with the same name. Default: namespace."
-                              type: string
                               maxLength: 128
+                              type: string
                               x-kubernetes-validations:
-                              - rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
-                                message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                              - message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                                rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
                             podLabel:
                               description: "Label with the name of the pod. Default: pod. A name such as k8s.pod.name needs Prometheus 3."
-                              type: string
                               maxLength: 128
+                              type: string
                               x-kubernetes-validations:
-                              - rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
-                                message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                              - message: "must be the name of a Prometheus label, such as pod or k8s.pod.name: not empty, and without spaces"
+                                rule: self.matches('^[^\\x00-\\x20\\x7f]+$')
+                          type: object
                         query:
                           description: |-
                             The query: 1 to 4096 characters, and at most 4096 bytes. The result must be one number: a scalar or one series. If there are several series, aggregate them with sum, max or avg, or set perPod. A counter needs a rate, whose range must cover two scrapes, and should cover four. `[2m]` works if Prometheus scrapes at least once a minute.
 
                             Example: `sum(rate(http_requests_total{namespace="shop",service="cart"}[2m]))`
-                          type: string
                           maxLength: 4096
                           minLength: 1
+                          type: string
                         series:
+                          additionalProperties:
+                            maxLength: 1024
+                            type: string
                           description: |-
                             Labels that select one series from a result that has many. All autoscalers with the same query then share one request. They also share the checks of the data's age and coverage. Without this field, the query must return one series.
 
                             Example, for `sum by (namespace, service) (rate(http_requests_total[2m]))`: `{namespace: shop, service: cart}`
-                          type: object
                           maxProperties: 16
-                          additionalProperties:
-                            type: string
-                            maxLength: 1024
+                          type: object
                           nullable: true
                         source:
                           description: "Name of the source to query, such as team-a. The administrator defines the sources, and which namespaces may use each. Without this field, the operator queries the source named default: the Prometheus that it was installed with."
-                          type: string
                           maxLength: 63
+                          type: string
                           x-kubernetes-validations:
-                          - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                            message: >-
+                          - message: >-
                               must be the name that the administrator has given a source, such as team-a, and
                               not a URL
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                      required:
+                      - query
+                      type: object
                       x-kubernetes-validations:
-                      - rule: "!has(self.series) || size(self.series) == 0 || !has(self.perPod)"
-                        message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
+                      - message: "set series or perPod, not both: perPod picks the series of the target's pods by itself"
+                        rule: "!has(self.series) || size(self.series) == 0 || !has(self.perPod)"
                       nullable: true
                     resource:
                       description: |-
                         CPU or memory of the pods, from metrics-server. averageUtilization compares their usage with their requests. averageValue compares their average usage with a quantity.
 
                         Example: `{name: cpu, target: {averageUtilization: 60}}`
-                      type: object
-                      required:
-                      - name
                       properties:
                         name:
                           description: "Name of the resource: cpu or memory."
-                          type: string
                           maxLength: 253
                           minLength: 1
+                          type: string
                         target:
                           description: The target usage of the pods.
-                          type: object
                           properties:
                             averageUtilization:
                               description: "The target usage, in percent of the pods' total requests: at least 1. Only for resource and containerResource. Every container needs a request."
-                              type: integer
                               maximum: 2147483647
                               minimum: 1
+                              type: integer
                             averageValue:
                               description: "The target value for each pod. For object and external, it is compared with the whole value divided by the replicas. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -2132,11 +3051,11 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                             type:
                               description: "The type of the target value. Optional. It matters only if an object metric sets both value and averageValue: the type then says which one applies."
-                              type: string
                               enum:
                               - Utilization
                               - AverageValue
                               - Value
+                              type: string
                             value:
                               description: "The target value for the metric as a whole, regardless of the number of replicas. Only for object and external metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi."
                               exclusiveMinimum: true
@@ -2145,6 +3064,7 @@ spec:
                               pattern: >-
                                 ^\+?(0*[1-9][0-9]*\.?[0-9]*|0*\.0*[1-9][0-9]*)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                               x-kubernetes-preserve-unknown-fields: true
+                          type: object
                           oneOf:
                           - required:
                             - averageUtilization
@@ -2164,6 +3084,9 @@ spec:
                             message that shows what to write instead.
                           x-kubernetes-int-or-string: true
                           maxLength: 32
+                      required:
+                      - name
+                      type: object
                       x-kubernetes-validations:
                       - rule: >-
                           has(self.target) && !has(self.targetAverageUtilization) &&
@@ -2175,7 +3098,6 @@ spec:
                       description: >-
                         The target value for the result of the PromQL query. Set exactly one of value
                         and averageValue. Other types of metric have their own, nested target field.
-                      type: object
                       properties:
                         averageValue:
                           description: |-
@@ -2185,8 +3107,8 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - rule: "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))"
-                            message: "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")"
+                          - message: "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")"
+                            rule: "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))"
                         value:
                           description: |-
                             The target value for the query's result itself: the replica count is multiplied by result / value. Use it for results that fall when there are more replicas, such as a latency or a utilization. Use averageValue for a total, such as the length of a queue. Otherwise the replica count would keep growing until it reaches maxReplicas.
@@ -2195,19 +3117,19 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
-                          - rule: "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))"
-                            message: "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")"
+                          - message: "must be a quantity above 0 and at most 1E, such as 100, 1e3, 60m or 2Gi (quote fractions: \"0.5\")"
+                            rule: "type(self) == int ? self > 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) > 0 && !amount.isGreaterThan(quantity('1E')))"
+                      type: object
                       x-kubernetes-validations:
-                      - rule: has(self.value) != has(self.averageValue)
-                        message: >-
+                      - message: >-
                           set exactly one of value (the query's result itself) and averageValue (the
                           result divided by the replicas)
+                        rule: has(self.value) != has(self.averageValue)
                       nullable: true
                     type:
                       description: >-
                         The type of the source, as in a HorizontalPodAutoscaler. Optional. It must
                         match the field that is set, such as resource.
-                      type: string
                       enum:
                       - Prometheus
                       - Resource
@@ -2215,6 +3137,7 @@ spec:
                       - Pods
                       - Object
                       - External
+                      type: string
                     whenMissing:
                       description: |-
                         How to treat an empty result: no series, or no sample. Default Hold. If the field is not set, the 0 of `... or vector(0)` counts as Zero once a metric has had series, and a 0 from an adapter means that there is no work.
@@ -2224,11 +3147,11 @@ spec:
                         Zero: there is no load. For a query, this applies once Prometheus has been scraping for the query's whole lookback (see lookBackSeconds). The operator checks the up series for that. Zero does not apply while a scrape target that supplied the query's series is down, or while a pod that supplies them is not scraped. Do not use Zero if several scrapers write into one store (Mimir, Thanos): a scraper that stops looks like no load.
 
                         Ignore: the decision is made without this metric.
-                      type: string
                       enum:
                       - Hold
                       - Zero
                       - Ignore
+                      type: string
                     whenNaN:
                       description: |-
                         How to treat a result of NaN (such as 0/0 for a ratio without load) or -Inf. Default Hold. +Inf always counts as load: it blocks scaling down, and keeps the last replica.
@@ -2236,40 +3159,43 @@ spec:
                         Hold: the load is unknown, so the target does not scale down.
 
                         Zero: there is no load. This has the same conditions as whenMissing: Zero, with one exception. If every selector of the query has fresh series, no up series is needed.
-                      type: string
                       enum:
                       - Hold
                       - Zero
+                      type: string
+                  type: object
                   x-kubernetes-validations:
-                  - rule: "[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1"
-                    message: >-
+                  - message: >-
                       a metric needs exactly one of prometheus, resource, containerResource, pods,
                       object or external
-                  - rule: "!has(self.type) || (self.type == 'Prometheus' ? has(self.prometheus) : self.type == 'Resource' ? has(self.resource) : self.type == 'ContainerResource' ? has(self.containerResource) : self.type == 'Pods' ? has(self.pods) : self.type == 'Object' ? has(self.object) : has(self.external))"
+                    rule: "[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1"
+                  - fieldPath: .type
                     message: "type does not match the field that is set: leave type out, or make the two agree"
-                    fieldPath: .type
-                  - rule: has(self.prometheus) == has(self.target)
-                    message: >-
+                    rule: "!has(self.type) || (self.type == 'Prometheus' ? has(self.prometheus) : self.type == 'Resource' ? has(self.resource) : self.type == 'ContainerResource' ? has(self.containerResource) : self.type == 'Pods' ? has(self.pods) : self.type == 'Object' ? has(self.object) : has(self.external))"
+                  - message: >-
                       put target beside prometheus; for other types of metric put it inside, as in
                       resource.target
-                  - rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
-                    message: "with perPod, set target.averageValue: the target value for each pod"
-                  - rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"
+                    rule: has(self.prometheus) == has(self.target)
+                  - message: "with perPod, set target.averageValue: the target value for each pod"
+                    rule: "!has(self.prometheus) || !has(self.prometheus.perPod) || !has(self.target) || has(self.target.averageValue)"
+                  - fieldPath: .maxSampleAgeSeconds
                     message: for a query, put maxSampleAgeSeconds inside prometheus
-                    fieldPath: .maxSampleAgeSeconds
-                  - rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
+                    rule: "!has(self.prometheus) || !has(self.maxSampleAgeSeconds)"
+                  - fieldPath: .activationValue
                     message: "a per-pod metric cannot wake a target: activationValue is for external, object and queries without perPod"
-                    fieldPath: .activationValue
-                  - rule: "!has(self.dataChecks) || has(self.prometheus)"
+                    rule: "!has(self.activationValue) || has(self.external) || has(self.object) || (has(self.prometheus) && !has(self.prometheus.perPod))"
+                  - fieldPath: .dataChecks
                     message: dataChecks is only for a PromQL query
-                    fieldPath: .dataChecks
+                    rule: "!has(self.dataChecks) || has(self.prometheus)"
                 maxItems: 8
+                type: array
                 x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
-                - rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
-                  message: each name must be unique in the list
+                - message: each name must be unique in the list
+                  rule: self.all(a, !has(a.name) || self.exists_one(b, has(b.name) && b.name == a.name))
                 nullable: true
               minReplicas:
+                default: 1
                 description: |-
                   The minimum number of replicas. Default 1.
 
@@ -2278,10 +3204,9 @@ spec:
                   Without such a metric, a schedule must have a minReplicas. The target is then at 0 while no scheduled minimum applies.
 
                   If a user scales the target to 0, the autoscaler pauses and leaves the target at 0.
-                default: 1
-                type: integer
                 maximum: 2147483647
                 minimum: 0
+                type: integer
               mode:
                 default: Active
                 description: |-
@@ -2297,6 +3222,133 @@ spec:
                 - DryRun
                 - Paused
                 type: string
+              ownerCheck:
+                description: >-
+                  Whether the operator leaves the target alone if another controller owns it and
+                  has set its replica count. Set Disabled if that owner sets only the initial
+                  count, as Flagger does with an autoscalerRef. If the owner keeps reverting the
+                  operator's changes, the operator reports Contended, and only scales up. Default Enabled.
+                enum:
+                - Enabled
+                - Disabled
+                type: string
+              queue:
+                description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
+                properties:
+                  activationValue:
+                    description: >-
+                      The threshold for scaling from zero. It applies only if minReplicas is 0. The
+                      target stays at zero until more jobs than this wait. A quantity of 0 or above.
+                      Default 0.
+                    maxLength: 32
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
+                      rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
+                  arrivals:
+                    description: |-
+                      A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or do not report the jobs in progress.
+
+                      Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  completed:
+                    description: >-
+                      A PromQL query for the jobs that end per second, including failed ones. The
+                      duration of a job is running divided by completed. Leave it out if jobs take longer
+                      than drainSeconds. An empty result counts as 0.
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  dataChecks:
+                    description: "Whether the operator probes the series behind these queries before it scales, as for a metric. Default: spec.dataChecks, or else Enabled."
+                    enum:
+                    - Enabled
+                    - Disabled
+                    type: string
+                  drainSeconds:
+                    description: "The time in which a backlog should be cleared: 1 to 86400 seconds. Default 60. A job can wait longer, for example while a pod starts."
+                    maximum: 86400
+                    minimum: 1
+                    type: integer
+                  jobSeconds:
+                    description: "The mean duration of a job while none can be measured, in seconds: above 0, and at most 86400. A number such as 0.2, not a quantity. Required with arrivals. Without any duration, each waiting job gets a slot."
+                    exclusiveMinimum: true
+                    maximum: 86400
+                    minimum: 0
+                    type: number
+                  jobSecondsFrom:
+                    description: >-
+                      A PromQL query for the mean duration of a job in seconds. Only with arrivals.
+                      jobSeconds applies while the result is empty, NaN or 0.
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  jobsPerReplica:
+                    description: "The number of jobs that one replica runs at once: 1 to 1000000. Default 1."
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                  running:
+                    description: |-
+                      A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
+
+                      Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  source:
+                    description: "Name of the source that receives these queries, and those of busyPods and maxReplicasFrom. Default: the source named default."
+                    maxLength: 63
+                    type: string
+                    x-kubernetes-validations:
+                    - message: >-
+                        must be the name that the administrator has given a source, such as team-a, and
+                        not a URL
+                      rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                  waiting:
+                    description: |-
+                      A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have fetched but not finished.
+
+                      Example: `sum(redis_key_size{namespace="shop",key="celery"})`
+                    maxLength: 4096
+                    minLength: 1
+                    type: string
+                  whenMissing:
+                    description: How to treat an empty result of waiting, as for a metric. Default Hold.
+                    enum:
+                    - Hold
+                    - Zero
+                    - Ignore
+                    type: string
+                required:
+                - waiting
+                type: object
+                x-kubernetes-validations:
+                - message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
+                  rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
+                nullable: true
+              readyPolicy:
+                description: >-
+                  Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for
+                  that condition. So with RequireMetrics, a Prometheus outage or a new service
+                  without series fails the application's release. Scaling is the same with both values.
+                  Default IgnoreMetrics.
+                enum:
+                - RequireMetrics
+                - IgnoreMetrics
+                type: string
+              rebalance:
+                description: "Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the field is added. The operator disconnects clients of the fullest member until every member has 0.5 to 1.2 times the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: only the clients of a leaving member are moved."
+                properties:
+                  clientsPerSecond:
+                    default: 10
+                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32. Default 10."
+                    maximum: 32
+                    minimum: 1
+                    type: integer
+                type: object
               scaleTargetRef:
                 description: |-
                   The workload to scale, in the same namespace. It can be any object with a scale subresource, such as a Deployment, a StatefulSet or a custom resource. Only the version in apiVersion can be changed. For another group, kind or name, create a new MetricAutoscaler.
@@ -2347,274 +3399,83 @@ spec:
                     self.kind == oldSelf.kind && self.name == oldSelf.name &&
                     self.apiVersion.substring(0, self.apiVersion.indexOf('/') + 1) == oldSelf.apiVersion.substring(0,
                     oldSelf.apiVersion.indexOf('/') + 1)
-              timeZone:
-                description: >-
-                  The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast
-                  uses it to compare the same time of day across daylight saving changes, and
-                  defaults to UTC.
-                type: string
-                maxLength: 64
               schedules:
                 description: |-
                   Minimums and maximums that apply during certain periods: at most 32. They need no metric. Where periods overlap, the largest minimum and the smallest maximum apply.
 
                   Example: `{name: office, minReplicas: 10, days: [Mon-Fri], from: "08:00", until: "18:00"}`
-                type: array
                 items:
-                  type: object
-                  required:
-                  - from
-                  - name
-                  - until
                   properties:
                     days:
                       description: "The days on which a period starts, such as `[Mon, Wed]`, `[Mon-Fri]` or `[1st, 15th, 28th-Last]`. A month without a 31st has no period for that day. At most 32 entries. Default: every day."
-                      type: array
                       items:
-                        type: string
                         maxLength: 64
+                        type: string
                       maxItems: 32
+                      type: array
                       nullable: true
                     except:
                       description: The dates on which no period starts, such as "2027-01-01". At most 64.
-                      type: array
                       items:
-                        type: string
                         maxLength: 64
+                        type: string
                       maxItems: 64
+                      type: array
                       nullable: true
                     from:
                       description: "The start of the period in spec.timeZone: a time of day such as \"08:00\", or for a single event a date and a time such as \"2027-03-01T09:00\"."
-                      type: string
                       maxLength: 64
+                      type: string
                     maxReplicas:
                       description: >-
                         The maximum number of replicas during the period. It overrides
                         spec.minReplicas, but cannot raise spec.maxReplicas. With 0, the target is off until the period
                         ends.
-                      type: integer
                       maximum: 2147483647
                       minimum: 0
+                      type: integer
                     minReplicas:
                       description: "The minimum number of replicas during the period: from 1 to spec.maxReplicas. It applies at once, wakes a target that is scaled to zero, and overrides the maximum of another schedule. It cannot lower spec.minReplicas."
-                      type: integer
                       maximum: 2147483647
                       minimum: 1
+                      type: integer
                     name:
                       description: >-
                         Name of the schedule, unique in the list. The status and the events use it. At
                         most 63 characters.
-                      type: string
                       maxLength: 63
                       minLength: 1
+                      type: string
                     until:
                       description: >-
                         The end of the period, in the same form as from. A time of day that is not
                         after from is on the next day.
-                      type: string
                       maxLength: 64
+                      type: string
+                  required:
+                  - from
+                  - name
+                  - until
+                  type: object
                   x-kubernetes-validations:
-                  - rule: has(self.minReplicas) || has(self.maxReplicas)
-                    message: a schedule needs minReplicas, maxReplicas or both
-                  - rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
+                  - message: a schedule needs minReplicas, maxReplicas or both
+                    rule: has(self.minReplicas) || has(self.maxReplicas)
+                  - fieldPath: .minReplicas
                     message: minReplicas must not be larger than maxReplicas
-                    fieldPath: .minReplicas
+                    rule: "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
                 maxItems: 32
+                type: array
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
                 nullable: true
-              forecast:
+              timeZone:
                 description: >-
-                  Adds replicas before a load that repeats daily, so that they are Ready when it
-                  arrives. The forecast uses the last seven days of each query that has
-                  target.averageValue, and neither perPod nor series. It never lowers the replica count. Use
-                  kubectl mas replay --suggest to find out whether it suits your load.
-                type: object
-                required:
-                - readyAfterSeconds
-                properties:
-                  readyAfterSeconds:
-                    description: >-
-                      Seconds from a scale-up until the new pod is Ready, including a new node if one
-                      is usually needed. From 0 to 3600. The minimum of each schedule also starts this
-                      much earlier.
-                    type: integer
-                    maximum: 3600
-                    minimum: 0
-                nullable: true
-              busyPods:
-                description: "Removes idle pods first. A scale-down does not choose a pod that was busy at its last scrape, until the longest wait is over. For a Deployment, the operator needs the RBAC permission to patch pods: see docs/guide/busy-pods.md. Cannot be combined with membership."
-                type: object
-                required:
-                - maxWaitSeconds
-                - query
-                properties:
-                  maxWaitSeconds:
-                    description: "The longest time for which busy pods delay a scale-down: 0 to 86400 seconds. After it, the pods with the smallest values are removed. With 0, the operator only prefers idle pods."
-                    type: integer
-                    maximum: 86400
-                    minimum: 0
-                  query:
-                    description: |-
-                      A PromQL query that returns one series for each pod, with the labels namespace and pod. A pod is idle if its value is 0. A Ready pod without a series is busy. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
-
-                      Example: `sum by (namespace, pod) (worker_jobs_running{namespace="shop"})`
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                nullable: true
-              maxReplicasFrom:
-                description: >-
-                  Caps what the metrics and the forecast recommend, for example at the number of
-                  Kafka partitions. The cap applies before the stabilization window, and never goes
-                  below minReplicas or a scheduled minimum.
-                type: object
-                required:
-                - query
-                properties:
-                  query:
-                    description: |-
-                      A PromQL query that returns one number, which is rounded down. An empty result means no cap. If the query fails, the last cap stays for five minutes. The query goes to the source of the queue, or else to that of the first metric query, or else to the default source. 1 to 4096 characters.
-
-                      Example: `max(kafka_topic_partitions{namespace="shop",topic="orders"})`
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                nullable: true
-              queue:
-                description: "Sizes a pool of queue workers from its work: the jobs in progress, plus enough slots to clear the backlog in drainSeconds. Set waiting, and either running, or arrivals and jobSeconds. Each query must return one number, and has 1 to 4096 characters. The result is a metric named queue. See docs/guide/queue-workers.md."
-                type: object
-                required:
-                - waiting
-                properties:
-                  activationValue:
-                    description: >-
-                      The threshold for scaling from zero. It applies only if minReplicas is 0. The
-                      target stays at zero until more jobs than this wait. A quantity of 0 or above.
-                      Default 0.
-                    maxLength: 32
-                    x-kubernetes-int-or-string: true
-                    x-kubernetes-validations:
-                    - rule: "type(self) == int ? self >= 0 && self <= 1000000000000000000 : isQuantity(self) && [quantity(self)].all(amount, sign(amount) >= 0 && !amount.isGreaterThan(quantity('1E')))"
-                      message: "must be a quantity of 0 or above and at most 1E, such as 0, 50m or 1 (quote fractions: \"0.05\")"
-                  arrivals:
-                    description: |-
-                      A PromQL query for the jobs that arrive per second. Use it in place of running if the workers prefetch jobs, or do not report the jobs in progress.
-
-                      Example: `sum(rate(kafka_topic_partition_current_offset{namespace="shop",topic="orders"}[2m]))`
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                  completed:
-                    description: >-
-                      A PromQL query for the jobs that end per second, including failed ones. The
-                      duration of a job is running divided by completed. Leave it out if jobs take longer
-                      than drainSeconds. An empty result counts as 0.
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                  dataChecks:
-                    description: "Whether the operator probes the series behind these queries before it scales, as for a metric. Default: spec.dataChecks, or else Enabled."
-                    type: string
-                    enum:
-                    - Enabled
-                    - Disabled
-                  drainSeconds:
-                    description: "The time in which a backlog should be cleared: 1 to 86400 seconds. Default 60. A job can wait longer, for example while a pod starts."
-                    type: integer
-                    maximum: 86400
-                    minimum: 1
-                  jobSeconds:
-                    description: "The mean duration of a job while none can be measured, in seconds: above 0, and at most 86400. A number such as 0.2, not a quantity. Required with arrivals. Without any duration, each waiting job gets a slot."
-                    type: number
-                    exclusiveMinimum: true
-                    maximum: 86400
-                    minimum: 0
-                  jobSecondsFrom:
-                    description: >-
-                      A PromQL query for the mean duration of a job in seconds. Only with arrivals.
-                      jobSeconds applies while the result is empty, NaN or 0.
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                  jobsPerReplica:
-                    description: "The number of jobs that one replica runs at once: 1 to 1000000. Default 1."
-                    type: integer
-                    maximum: 1000000
-                    minimum: 1
-                  running:
-                    description: |-
-                      A PromQL query for the number of jobs in progress, without prefetched jobs. For jobs that are shorter than the scrape interval, average it. An empty result counts as 0 only while the target has 0 replicas.
-
-                      Example: `avg_over_time(sum(rq_jobs{namespace="shop",status="started"})[2m:15s])`
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                  source:
-                    description: "Name of the source that receives these queries, and those of busyPods and maxReplicasFrom. Default: the source named default."
-                    type: string
-                    maxLength: 63
-                    x-kubernetes-validations:
-                    - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                      message: >-
-                        must be the name that the administrator has given a source, such as team-a, and
-                        not a URL
-                  waiting:
-                    description: |-
-                      A PromQL query for the number of jobs that wait. With arrivals, it must include the jobs that workers have fetched but not finished.
-
-                      Example: `sum(redis_key_size{namespace="shop",key="celery"})`
-                    type: string
-                    maxLength: 4096
-                    minLength: 1
-                  whenMissing:
-                    description: How to treat an empty result of waiting, as for a metric. Default Hold.
-                    type: string
-                    enum:
-                    - Hold
-                    - Zero
-                    - Ignore
-                x-kubernetes-validations:
-                - rule: "has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)"
-                  message: "a queue has one of two forms: waiting and running, optionally with completed and jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom"
-                nullable: true
-              dataChecks:
-                description: "Whether the operator probes the series behind each PromQL query before it scales: those of the metrics, the queue, busyPods and maxReplicasFrom. The dataChecks field of a metric overrides it, and explains both values. Set Disabled if the source rejects the queries of the data checks. Default Enabled."
+                  The IANA time zone, such as Europe/Berlin. Schedules require it. The forecast
+                  uses it to compare the same time of day across daylight saving changes, and
+                  defaults to UTC.
+                maxLength: 64
                 type: string
-                enum:
-                - Enabled
-                - Disabled
-              ownerCheck:
-                description: >-
-                  Whether the operator leaves the target alone if another controller owns it and
-                  has set its replica count. Set Disabled if that owner sets only the initial
-                  count, as Flagger does with an autoscalerRef. If the owner keeps reverting the
-                  operator's changes, the operator reports Contended, and only scales up. Default Enabled.
-                type: string
-                enum:
-                - Enabled
-                - Disabled
-              rebalance:
-                description: "Spreads connected clients over the members, once after a scale-up, a restart or an aborted leave, and when the field is added. The operator disconnects clients of the fullest member until every member has 0.5 to 1.2 times the mean number of connections. The clients must reconnect by themselves, and in MQTT each disconnect publishes the client's last will. Requires membership, with a profile that has rebalance requests, such as vernemq. See docs/guide/vernemq.md. Default: only the clients of a leaving member are moved."
-                type: object
-                properties:
-                  clientsPerSecond:
-                    description: "The largest number of clients that the operator disconnects in a second: 1 to 32. Default 10."
-                    default: 10
-                    type: integer
-                    maximum: 32
-                    minimum: 1
-              readyPolicy:
-                description: >-
-                  Whether the Ready condition requires a usable metric. Helm 4 and Flux wait for
-                  that condition. So with RequireMetrics, a Prometheus outage or a new service
-                  without series fails the application's release. Scaling is the same with both values.
-                  Default IgnoreMetrics.
-                type: string
-                enum:
-                - RequireMetrics
-                - IgnoreMetrics
               targetCPUUtilizationPercentage:
                 description: >-
                   Only in a HorizontalPodAutoscaler. An obsolete field. It is rejected with a
@@ -2639,52 +3500,52 @@ spec:
             - fieldPath: .membership
               message: "membership is only for a StatefulSet: its pods have an order, and the highest one is the member that leaves"
               rule: "!has(self.membership) || (self.scaleTargetRef.kind == 'StatefulSet' && self.scaleTargetRef.apiVersion.startsWith('apps/'))"
-            - rule: "!has(self.membership) || self.minReplicas > 0"
+            - fieldPath: .minReplicas
               message: "with membership the last member cannot leave: minReplicas must be at least 1"
-              fieldPath: .minReplicas
-            - rule: >-
-                self.minReplicas > 0 || has(self.queue) || (has(self.metrics) &&
-                self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) &&
-                !has(m.prometheus.perPod)))) || (has(self.schedules) && self.schedules.exists(s,
-                has(s.minReplicas)))
+              rule: "!has(self.membership) || self.minReplicas > 0"
+            - fieldPath: .minReplicas
               message: >-
                 with minReplicas 0 a metric must be able to wake the target, or a schedule must
                 have a minReplicas. Such a metric is a queue, external, object, or prometheus
                 without perPod; the other types have no value without pods
-              fieldPath: .minReplicas
-            - rule: >-
+              rule: >-
+                self.minReplicas > 0 || has(self.queue) || (has(self.metrics) &&
+                self.metrics.exists(m, has(m.external) || has(m.object) || (has(m.prometheus) &&
+                !has(m.prometheus.perPod)))) || (has(self.schedules) && self.schedules.exists(s,
+                has(s.minReplicas)))
+            - fieldPath: .behavior.scaleUp.selectPolicy
+              message: "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled"
+              rule: >-
                 self.minReplicas > 0 || !has(self.behavior) || !has(self.behavior.scaleUp) ||
                 !has(self.behavior.scaleUp.selectPolicy) || self.behavior.scaleUp.selectPolicy !=
                 'Disabled'
-              message: "with minReplicas 0 the target could never wake: behavior.scaleUp.selectPolicy must not be Disabled"
-              fieldPath: .behavior.scaleUp.selectPolicy
-            - rule: "!has(self.schedules) || size(self.schedules) == 0 || has(self.timeZone)"
+            - fieldPath: .timeZone
               message: schedules need a timeZone, such as Europe/Berlin or UTC
-              fieldPath: .timeZone
-            - rule: "!has(self.schedules) || self.schedules.all(s, !has(s.minReplicas) || s.minReplicas <= self.maxReplicas)"
+              rule: "!has(self.schedules) || size(self.schedules) == 0 || has(self.timeZone)"
+            - fieldPath: .schedules
               message: the minReplicas of a schedule must not be larger than spec.maxReplicas
-              fieldPath: .schedules
-            - rule: "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)"
+              rule: "!has(self.schedules) || self.schedules.all(s, !has(s.minReplicas) || s.minReplicas <= self.maxReplicas)"
+            - fieldPath: .schedules
               message: "with membership the last member cannot leave: the maxReplicas of a schedule must be at least 1"
-              fieldPath: .schedules
-            - rule: "!has(self.busyPods) || !has(self.membership)"
+              rule: "!has(self.schedules) || !has(self.membership) || self.schedules.all(s, !has(s.maxReplicas) || s.maxReplicas > 0)"
+            - fieldPath: .busyPods
               message: >-
                 busyPods cannot be combined with membership, which drains each member before
                 its pod is removed
-              fieldPath: .busyPods
-            - rule: "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)"
+              rule: "!has(self.busyPods) || !has(self.membership)"
+            - fieldPath: .ownerCheck
               message: >-
                 ownerCheck cannot be Disabled with membership, because an owner that lowers the
                 replicas removes members without a drain
-              fieldPath: .ownerCheck
-            - rule: "!has(self.rebalance) || has(self.membership)"
+              rule: "!has(self.ownerCheck) || self.ownerCheck != 'Disabled' || !has(self.membership)"
+            - fieldPath: .rebalance
               message: >-
                 rebalance requires membership, because the profile has the requests that move
                 clients
-              fieldPath: .rebalance
-            - rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
+              rule: "!has(self.rebalance) || has(self.membership)"
+            - fieldPath: .metrics
               message: "spec.queue is a metric named queue: list at most 7 other metrics, and give none of them that name"
-              fieldPath: .metrics
+              rule: "!has(self.queue) || !has(self.metrics) || (size(self.metrics) < 8 && self.metrics.all(m, !has(m.name) || m.name != 'queue'))"
           status:
             description: >-
               The latest readings and decisions, what limits scaling, and when the replica
@@ -2858,6 +3719,13 @@ spec:
                   while a change is in progress, if a change is rejected, or if mode is DryRun.
                 format: int32
                 type: integer
+              effectiveMode:
+                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
+                enum:
+                - Active
+                - DryRun
+                - Paused
+                type: string
               history:
                 description: >-
                   Past recommendations and changes, in a compact format. The operator restores
@@ -3026,6 +3894,20 @@ spec:
                 - phase
                 - record
                 type: object
+              operatorLease:
+                description: >-
+                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
+                  Lease has no holder or has expired, the operator is not running, and this status is
+                  outdated.
+                maxLength: 317
+                type: string
+              queriesWithSeries:
+                description: >-
+                  The digests of the queries that have had series, if a query can return a
+                  default value such as vector(0). That value causes no scale-down until a metric has had
+                  series.
+                maxLength: 128
+                type: string
               readiness:
                 description: >-
                   The peak number of Ready replicas, and since when there have been fewer, in a
@@ -3033,6 +3915,28 @@ spec:
                   even after a restart. Set only if a metric uses target.value.
                 maxLength: 512
                 type: string
+              readinessLoss:
+                description: >-
+                  The replicas that turned unready, and their recent recoveries, in a compact
+                  format. They can block a scale-down, even after a restart of the operator.
+                maxLength: 256
+                type: string
+              rebalance:
+                description: "With spec.rebalance: the times of past rebalances."
+                properties:
+                  lastTime:
+                    description: >-
+                      When the last rebalance began, if it has ended and no leave was aborted since.
+                      Another one is due if this field is missing, or if a member has started since.
+                    format: date-time
+                    type: string
+                  lastTimeAfterRestart:
+                    description: >-
+                      When the last rebalance began that a member's restart had caused. Restarts
+                      cause at most one an hour.
+                    format: date-time
+                    type: string
+                type: object
               replicaCap:
                 description: The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
                 maximum: 2147483647
@@ -3044,6 +3948,23 @@ spec:
                   spec.maxReplicasFrom fails.
                 format: date-time
                 type: string
+              replicasReset:
+                description: The last time that another writer reset the replica count.
+                properties:
+                  lastTime:
+                    description: When the operator found the reset.
+                    format: date-time
+                    type: string
+                  repeatedUntil:
+                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
+                    format: date-time
+                    type: string
+                  replicas:
+                    description: The replica count that the other writer set.
+                    maximum: 2147483647
+                    minimum: 0
+                    type: integer
+                type: object
               scaleDownWaitingSince:
                 description: >-
                   The time since which spec.busyPods has delayed a scale-down. The longest wait
@@ -3076,66 +3997,6 @@ spec:
                   kubectl get shows this field as a column.
                 maxLength: 512
                 type: string
-              effectiveMode:
-                description: "The mode in which the operator runs this autoscaler: spec.mode, unless the annotation metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it."
-                type: string
-                enum:
-                - Active
-                - DryRun
-                - Paused
-              operatorLease:
-                description: >-
-                  The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that
-                  Lease has no holder or has expired, the operator is not running, and this status is
-                  outdated.
-                type: string
-                maxLength: 317
-              queriesWithSeries:
-                description: >-
-                  The digests of the queries that have had series, if a query can return a
-                  default value such as vector(0). That value causes no scale-down until a metric has had
-                  series.
-                type: string
-                maxLength: 128
-              readinessLoss:
-                description: >-
-                  The replicas that turned unready, and their recent recoveries, in a compact
-                  format. They can block a scale-down, even after a restart of the operator.
-                type: string
-                maxLength: 256
-              rebalance:
-                description: "With spec.rebalance: the times of past rebalances."
-                type: object
-                properties:
-                  lastTime:
-                    description: >-
-                      When the last rebalance began, if it has ended and no leave was aborted since.
-                      Another one is due if this field is missing, or if a member has started since.
-                    type: string
-                    format: date-time
-                  lastTimeAfterRestart:
-                    description: >-
-                      When the last rebalance began that a member's restart had caused. Restarts
-                      cause at most one an hour.
-                    type: string
-                    format: date-time
-              replicasReset:
-                description: The last time that another writer reset the replica count.
-                type: object
-                properties:
-                  lastTime:
-                    description: When the operator found the reset.
-                    type: string
-                    format: date-time
-                  repeatedUntil:
-                    description: "If the reset followed another one: when the condition ReplicasKept ends, unless the count is reset again."
-                    type: string
-                    format: date-time
-                  replicas:
-                    description: The replica count that the other writer set.
-                    type: integer
-                    maximum: 2147483647
-                    minimum: 0
               currentCPUUtilizationPercentage:
                 description: Only in a HorizontalPodAutoscaler. Ignored.
                 x-kubernetes-preserve-unknown-fields: true
@@ -3147,6 +4008,6 @@ spec:
         title: MetricAutoscaler
         type: object
     served: true
-    storage: false
+    storage: true
     subresources:
       status: {}

@@ -15,7 +15,6 @@ pub mod times;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
@@ -26,7 +25,7 @@ pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
 use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_STEPS, MAX_TEMPLATE};
 
 /// How the operator queries the members of one kind of cluster, and how it removes a member.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[kube(
     group = "metricautoscaler.dev",
@@ -125,7 +124,7 @@ pub struct ProfileSpec {
 }
 
 /// The name of a member, and how the operator reaches it.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberAccess {
@@ -212,7 +211,7 @@ pub struct MembershipQuestions {
 }
 
 /// The queries for the state of a member that is leaving or joining.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct SubjectQuestions {

@@ -23,7 +23,9 @@ use crate::{Autoscaler, MembershipProfile};
 /// Returns the `MetricAutoscaler` CRD exactly as it is in `crds/`.
 pub fn custom_resource_definition() -> Value {
     let mut definition = definition::<Autoscaler>();
-    let fields = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
+    let schema = &mut definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+    schema["title"] = json!("MetricAutoscaler");
+    let fields = &mut schema["properties"];
     fields["status"]["default"] = unseen_status();
     hpa::allow_export(&mut fields["status"]["properties"]);
     hpa::require_amounts(&mut fields["spec"]["properties"]["metrics"]["items"]);

@@ -20,7 +20,6 @@ mod source;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 pub use self::behavior::*;
 pub use self::metric::*;
@@ -36,7 +35,7 @@ use crate::limits::{MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
 use crate::status::Status;
 
 /// The workload to scale, its replica limits, and the metrics to scale on.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "metricautoscaler.dev",

@@ -15,7 +15,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 pub use self::summary::{Summary, without_members, without_repeats};
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
@@ -245,7 +244,7 @@ pub struct Status {
 }
 
 /// The times of past rebalances, from which the operator tells whether another one is due.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct RebalanceStatus {
@@ -259,7 +258,7 @@ pub struct RebalanceStatus {
 }
 
 /// The last reset of the replica count by another writer.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplicasReset {
@@ -275,7 +274,7 @@ pub struct ReplicasReset {
 }
 
 /// The last reading of one metric.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricStatus {
@@ -333,7 +332,7 @@ pub struct MetricStatus {
 
 /// The membership operation in progress. The operator continues it from the `record` field. The other fields are for
 /// users.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct OperationStatus {
@@ -378,7 +377,7 @@ pub struct OperationStatus {
 }
 
 /// The state that the operator keeps between membership operations.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct MembershipStatus {

@@ -3,13 +3,12 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use super::{HttpRequest, NAME_MESSAGE, NAME_RULE, Question};
 use crate::limits::{MAX_ACT_SECONDS, MAX_EXPRESSION, MAX_METRIC_NAME};
 
 /// One step that makes a member leave.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!(has(self.commits) && self.commits && has(self.undo))")
@@ -61,7 +60,7 @@ pub struct StepUndo {
 
 /// A request that changes a member's state. Its response is shown to users. It can prove that the request was rejected,
 /// but never that it succeeded.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Act {

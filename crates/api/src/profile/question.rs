@@ -3,12 +3,11 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_EXPRESSION, MAX_QUERY, MAX_QUERY_PARTS, MAX_TEMPLATE};
 
 /// A query, and the expression that evaluates its response. A missing or unreadable response never counts as true.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.http) || !has(self.promql)").message("set either http or promql, not both"))]
@@ -54,7 +53,7 @@ pub enum Asked {
 }
 
 /// One HTTP request to a member, at the IP of its pod.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct HttpRequest {

@@ -8,7 +8,6 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_ALLOWED_SIZES, MAX_DAY_SECONDS};
 
@@ -60,7 +59,7 @@ pub enum QuorumRule {
 }
 
 /// The timeouts and delays of membership operations.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct ProfileTimes {

@@ -3,7 +3,6 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use super::{ContainerResourceMetric, ExternalMetric, HpaSource, HpaTarget, ObjectMetric, PodsMetric, ResourceMetric};
 use crate::limits::{MAX_DAY_SECONDS, MAX_METRIC_NAME};
@@ -21,7 +20,7 @@ pub(crate) const SOURCES: [&str; 6] = [
 ];
 
 /// A metric to scale on: its source and its target value.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("[has(self.prometheus), has(self.resource), has(self.containerResource), has(self.pods), has(self.object), has(self.external)].filter(is, is).size() == 1")

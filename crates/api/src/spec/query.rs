@@ -6,7 +6,6 @@ use autoscaler_core::Seconds;
 use kube::KubeSchema;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::IntOrQuantity;
 use crate::limits::{
@@ -22,7 +21,7 @@ pub(crate) const SERIES_OR_PER_POD: &str =
     "set series or perPod, not both: perPod picks the series of the target's pods by itself";
 
 /// A PromQL query that returns one number, or one number for each pod.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.series) || size(self.series) == 0 || !has(self.perPod)").message(SERIES_OR_PER_POD))]
@@ -86,7 +85,7 @@ fn labels(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// The labels that identify the pod of a series.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct PerPod {
@@ -137,7 +136,7 @@ impl PrometheusQuery {
 }
 
 /// The target value of a metric. Set exactly one of value and averageValue.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.value) != has(self.averageValue)")

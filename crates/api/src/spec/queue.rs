@@ -3,7 +3,6 @@
 use autoscaler_core::queue::QueuePart;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use super::query::{SOURCE_MESSAGE, SOURCE_RULE};
 use super::{DataChecks, Metric};
@@ -15,7 +14,7 @@ pub(crate) const QUEUE_FORMS: &str = "a queue has one of two forms: waiting and 
     jobSeconds; or waiting, arrivals and jobSeconds, optionally with jobSecondsFrom";
 
 /// The queries and settings that size a pool of queue workers.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.running) ? !has(self.arrivals) && !has(self.jobSecondsFrom) : has(self.arrivals) && has(self.jobSeconds) && !has(self.completed)")

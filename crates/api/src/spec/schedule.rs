@@ -2,12 +2,11 @@
 
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_EXCEPTIONS, MAX_METRIC_NAME, MAX_READY_AFTER_SECONDS, MAX_TIME};
 
 /// A minimum or a maximum number of replicas that applies during a period.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("has(self.minReplicas) || has(self.maxReplicas)")

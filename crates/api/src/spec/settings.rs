@@ -5,7 +5,6 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::limits::{MAX_API_VERSION, MAX_DAY_SECONDS, MAX_KIND, MAX_OBJECT_NAME};
 
@@ -79,7 +78,7 @@ pub enum Mode {
 }
 
 /// How long to wait after each change of the replica count. The limits in spec.behavior apply as well.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Cooldown {

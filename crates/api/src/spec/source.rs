@@ -4,7 +4,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::KubeSchema;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_with::skip_serializing_none;
 
 use crate::IntOrQuantity;
 use crate::limits::{MAX_API_VERSION, MAX_KIND, MAX_METRIC_NAME, MAX_OBJECT_NAME, MAX_QUANTITY, MAX_SELECTOR_ENTRIES};
@@ -118,7 +117,7 @@ pub struct ObjectReference {
 }
 
 /// The target value of a HorizontalPodAutoscaler metric. Set exactly one of averageUtilization, averageValue and value.
-#[skip_serializing_none]
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct HpaTarget {
@@ -134,14 +133,14 @@ pub struct HpaTarget {
 
     /// The target value for each pod. For object and external, it is compared with the whole value divided by the
     /// replicas. A quantity above 0: 100, 0.5, 500m, 2Gi.
-    #[serde(default, deserialize_with = "amount", skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "amount")]
     #[schemars(schema_with = "amount_schema")]
     pub average_value: Option<IntOrQuantity>,
 
     /// The target value for the metric as a whole, regardless of the number of replicas. Only for object and external
     /// metrics. Use it for values that fall with more replicas, such as a latency. A total, such as the length of a
     /// queue, needs averageValue. A quantity above 0: 100, 0.5, 500m, 2Gi.
-    #[serde(default, deserialize_with = "amount", skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "amount")]
     #[schemars(schema_with = "amount_schema")]
     pub value: Option<IntOrQuantity>,
 }
