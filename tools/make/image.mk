@@ -116,7 +116,7 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 	@mv $@.new/source/dist/image.tar $@.new/ && mv $@.new $@
 
 .PHONY: test-takeover
-test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## Test an upgrade from the previous release in the middle of a leave
+test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## Test an upgrade from the previous release and a rollback, with stored objects and in the middle of a leave
 	PREVIOUS_OPERATOR=$(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler \
 		$(SUITE) membership::previous
 

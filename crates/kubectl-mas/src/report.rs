@@ -223,7 +223,11 @@ fn problems(status: &Status, now: Timestamp) -> Vec<Problem> {
             add(rank, &condition.reason, &condition.message);
         }
     }
-    let is_feature = |type_: &str| type_.parse::<ConditionType>().is_ok_and(|of| !CONDITIONS.contains(&of));
+    let is_feature = |type_: &str| {
+        type_
+            .parse()
+            .is_ok_and(|of| of != ConditionType::ScalingActive && !CONDITIONS.contains(&of))
+    };
     for condition in &status.conditions {
         if is_feature(&condition.type_) && condition.status == "False" {
             add(CONDITIONS.len(), &condition.reason, &condition.message);

@@ -1,6 +1,8 @@
 //! The previous version of the operator is replaced during a leave, and the current version finishes the leave. `make
 //! test-takeover` builds the previous version.
 
+mod stored;
+
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Stop, Work};
 use rstest::rstest;
 

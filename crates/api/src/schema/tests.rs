@@ -4,8 +4,9 @@ use serde_json::json;
 
 use super::*;
 
+/// Returns the schema without the HPA's fields that are only listed to be rejected or dropped.
 fn schema() -> Value {
-    schema_of(&custom_resource_definition())
+    schema_of(&finish(definition::<Autoscaler>()))
 }
 
 fn schema_of(definition: &Value) -> Value {
@@ -95,9 +96,12 @@ fn every_spec_field_has_a_description_without_source_line_breaks() {
 }
 
 #[test]
-fn only_the_status_and_top_level_scalar_fields_of_the_spec_have_defaults() {
+fn only_the_status_and_a_few_scalar_fields_of_the_spec_have_defaults() {
     let mut defaults = Vec::new();
-    for schema in schemas() {
+    for schema in [custom_resource_definition(), profile_definition()]
+        .iter()
+        .map(schema_of)
+    {
         walk("", &schema, &mut |path, field| {
             if let Some(default) = field.get("default") {
                 defaults.push((path.to_owned(), default.clone()));
@@ -108,6 +112,7 @@ fn only_the_status_and_top_level_scalar_fields_of_the_spec_have_defaults() {
         (".spec.intervalSeconds", json!(15)),
         (".spec.minReplicas", json!(1)),
         (".spec.mode", json!("Active")),
+        (".spec.rebalance.clientsPerSecond", json!(10)),
         (".status", json!({"observedGeneration": -1})),
     ];
     assert_eq!(defaults, expected.map(|(path, default)| (path.to_owned(), default)));

@@ -101,7 +101,7 @@ const TESTED_THERE: [(&str, &str, &[&str]); 19] = [
     ),
     (
         "tests/apiserver/install/admission/fields.rs",
-        "j29_j31_minimum_of_zero_is_rejected",
+        "j29_j31_minimum_of_zero_is_rejected_with_only_a_pod_metric",
         &["J29", "J31"],
     ),
     (

@@ -33,13 +33,15 @@ proptest! {
     #![proptest_config(cases(2_000))]
 
     #[test]
-    fn desired_count_is_within_the_bounds_unless_the_target_is_paused(
+    fn desired_count_is_within_the_bounds_unless_the_target_is_paused_or_contended(
         policy in any_policy(), past in any_past(), inputs in any_inputs(any_reading().boxed()),
     ) {
         let mut present = past.replay(&policy);
         let decision = present.evaluate(&policy, &inputs);
         if decision.current == Replicas::ZERO {
             prop_assert_eq!(decision.desired, Replicas::ZERO);
+        } else if decision.trail.fight.is_some_and(|fight| fight.delays.is_some()) {
+            prop_assert_eq!(decision.desired, decision.current);
         } else {
             prop_assert_eq!(policy.bounds.clamp(decision.desired), decision.desired);
         }

@@ -32,7 +32,9 @@ proptest! {
             let text = explain::limit(limit);
             prop_assert!(!text.is_empty() && !text.ends_with(' '), "{text}");
         }
-        if let Some(next) = decision.next_change {
+        // A fight has its own message.
+        let waits_in_fight = decision.trail.fight.is_some_and(|fight| fight.delays.is_some());
+        if let Some(next) = decision.next_change && !waits_in_fight {
             prop_assert!(summary.contains(&explain::time(next)), "{next} in {summary}");
         }
         if let Some(later) = &decision.trail.later_limit {

@@ -201,7 +201,15 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
         Basis::WithinTolerance | Basis::BelowTarget | Basis::AboveTarget => false,
     };
     let mut proposals = evaluation.decision.metrics().filter_map(|step| step.proposal);
-    limits || proposals.any(|proposal| waits(proposal.basis))
+    // A reverted change that was dated to the restart prolongs a fight.
+    let waits_in_fight = evaluation
+        .decision
+        .trail
+        .fight
+        .is_some_and(|fight| fight.delays.is_some());
+    limits
+        || waits_in_fight && within(evaluation.dated, SignedDuration::from_mins(10))
+        || proposals.any(|proposal| waits(proposal.basis))
 }
 
 proptest! {

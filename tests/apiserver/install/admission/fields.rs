@@ -142,9 +142,16 @@ async fn error_for_an_unknown_enum_value_lists_the_supported_values(
 }
 
 #[tokio::test]
-async fn empty_metrics_list_is_rejected() {
-    let expected = "spec.metrics: Invalid value: 0: spec.metrics in body should have at least 1 items";
-    assert_eq!(rejected("metrics", json!([])).await, [expected]);
+async fn j29_j31_minimum_of_zero_is_rejected_with_only_a_pod_metric() {
+    let env = TestEnv::new("minimum-of-zero").await;
+    let cpu = json!({"resource": {"name": "cpu", "target": {"averageUtilization": 70}}});
+    let with_minimum = |minimum: u32| env.beta("Deployment", "web", json!({"minReplicas": minimum, "metrics": [cpu]}));
+    let created = env.typed("apply -f -", &with_minimum(0)).await;
+    env.typed("apply -f -", &with_minimum(1)).await.unwrap();
+    let updated = env.typed("apply -f -", &with_minimum(0)).await;
+    for result in [created, updated] {
+        assert!(result.unwrap_err().contains("spec.minReplicas"));
+    }
 }
 
 #[tokio::test]
@@ -166,14 +173,14 @@ async fn duplicate_metric_names_are_rejected() {
     let twice = json!([metric("rate"), metric("rate")]);
     assert_eq!(
         rejected("metrics", twice).await,
-        [r#"spec.metrics[1]: Duplicate value: {"name":"rate"}"#]
+        ["spec.metrics: Invalid value: each name must be unique in the list"]
     );
 }
 
 #[tokio::test]
 async fn metric_without_a_source_is_rejected() {
-    let expected = "spec.metrics[0]: Invalid value: ... prometheus.query";
-    assert_one_error(&rejected("metrics.0.prometheus", Value::Null).await, expected);
+    let expected = "spec.metrics[0]: Invalid value: ... exactly one of prometheus";
+    assert_one_error(&rejected("metrics.0", json!({"name": "rate"})).await, expected);
 }
 
 #[rstest]

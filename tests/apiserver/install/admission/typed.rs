@@ -32,11 +32,12 @@ async fn get_and_replace_with_the_typed_resource_keeps_every_field() {
     let mut stored = untyped.get("web").await.unwrap().data;
 
     // The test must know every field. `membership`, which `rebalance` requires, cannot be combined with `busyPods`.
+    // The HPA's oldest field is only listed to be rejected.
     let definition: Value = serde_saphyr::from_str(&std::fs::read_to_string(definition_file()).unwrap()).unwrap();
     let schema = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
     let known = schema["properties"].as_object().unwrap().keys();
     let untested: Vec<_> = known.filter(|field| stored["spec"][field].is_null()).collect();
-    assert_eq!(untested, ["membership", "rebalance"]);
+    assert_eq!(untested, ["membership", "rebalance", "targetCPUUtilizationPercentage"]);
 
     let typed: Api<Autoscaler> = Api::namespaced(env.client.clone(), &env.namespace);
     let mut autoscaler = typed.get("web").await.unwrap();

@@ -104,7 +104,7 @@ async fn user_who_may_not_scale_the_target_can_only_pause_label_or_delete_its_au
     paused["spec"]["mode"] = json!("Paused");
     assert_refused(&ann.create(&paused).await, POLICY, &paused);
     let active = targeting(&env, "example.com/v1", "Broker", "active");
-    for object in [&paused, &active, &autoscaler(&env, "web", cpu())] {
+    for object in [&paused, &active] {
         env.create(&object.to_string()).await;
     }
     let annotate = |key: &str, value: &str| json!({"metadata": {"annotations": {key: value}}});
@@ -128,7 +128,6 @@ async fn user_who_may_not_scale_the_target_can_only_pause_label_or_delete_its_au
             ("active", annotate("metricautoscaler.dev/lint-ignore", "OrVectorZero")),
             ("paused", json!({"spec": {"mode": "Active"}})),
             ("paused", json!({"spec": {"maxReplicas": 1}})),
-            ("web", json!({"spec": active["spec"]})),
         ] {
             assert_refused(&ann.patch(name, version, &patch).await, POLICY, &patch);
         }

@@ -58,6 +58,15 @@ impl CrashCase {
     ) -> Self {
         let slot = SLOTS.acquire().await.unwrap();
         let cluster = MemberCluster::with_options(name, members, customize).await;
+        Self::in_slot(slot, cluster, members, in_flight).await
+    }
+
+    /// Starts a case on running brokers.
+    pub(in super::super) async fn from_cluster(cluster: MemberCluster, members: u32, in_flight: u32) -> Self {
+        Self::in_slot(SLOTS.acquire().await.unwrap(), cluster, members, in_flight).await
+    }
+
+    async fn in_slot(slot: SemaphorePermit<'static>, cluster: MemberCluster, members: u32, in_flight: u32) -> Self {
         install_profile(&cluster, in_flight).await;
         let api = RecordedApi::start(cluster.env.plane, cluster.kubelet.log().clone());
         let mut case = Self {

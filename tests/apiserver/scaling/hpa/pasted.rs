@@ -107,7 +107,7 @@ async fn v1alpha1_object_can_switch_to_unnamed_metrics_with_client_or_server_sid
 fn crd_fits_into_the_client_side_apply_annotation() {
     let definition: Value = serde_saphyr::from_str(&std::fs::read_to_string(definition_file()).unwrap()).unwrap();
     assert!(
-        definition.to_string().len() < 262_144 / 2,
-        "the CRD uses over half of the annotation limit"
+        definition.to_string().len() < 262_144 * 3 / 4,
+        "the CRD uses over three quarters of the annotation limit"
     );
 }

@@ -34,7 +34,7 @@ fn watch(server: &ScriptedServer) -> (Profiles, tokio_util::sync::DropGuard) {
 #[tokio::test(start_paused = true)]
 async fn object_overrides_the_built_in_profile() {
     let server = ScriptedServer::default();
-    let shorter = json!({"drain": []});
+    let shorter = json!({"drain": [], "moveClients": null});
     server.serve_list(PATH, &[profile("etcd", "1", &shorter)]);
     let (profiles, _guard) = watch(&server);
     let known = profiles.get("etcd").await.unwrap();
