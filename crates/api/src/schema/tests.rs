@@ -51,6 +51,7 @@ fn spec_schema_limits_the_size_of_all_strings_lists_and_numbers() {
             Some("array") => assert!(field["maxItems"].is_i64() || field["maxItems"].is_u64(), "{path}"),
             Some("string") => assert!(field["maxLength"].is_u64() || field["enum"].is_array(), "{path}"),
             Some("integer") => assert!(field["minimum"].is_i64() && field["maximum"].is_i64(), "{path}"),
+            Some("number") => assert!(field["minimum"].is_number() && field["maximum"].is_number(), "{path}"),
             Some("object" | "boolean") => {}
             _ => assert_eq!(
                 field["maxLength"], 32,

@@ -108,7 +108,9 @@ fn check(policy: &Policy, evaluation: &Evaluation) -> Result<(), TestCaseError> 
             expected.decision.history.encode(),
         )
     };
-    if evaluation.missed == Missed::Recovery {
+    // An interruption can hide a reverted change or date it later, and so end or prolong a fight (R22).
+    let [waits, expects_wait] = [decision, &expected.decision].map(|it| it.trail.fight.and_then(|fight| fight.delays));
+    if evaluation.missed == Missed::Recovery || waits != expects_wait {
         return Ok(());
     }
     prop_assert!(
@@ -201,15 +203,7 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
         Basis::WithinTolerance | Basis::BelowTarget | Basis::AboveTarget => false,
     };
     let mut proposals = evaluation.decision.metrics().filter_map(|step| step.proposal);
-    // A reverted change that was dated to the restart prolongs a fight.
-    let waits_in_fight = evaluation
-        .decision
-        .trail
-        .fight
-        .is_some_and(|fight| fight.delays.is_some());
-    limits
-        || waits_in_fight && within(evaluation.dated, SignedDuration::from_mins(10))
-        || proposals.any(|proposal| waits(proposal.basis))
+    limits || proposals.any(|proposal| waits(proposal.basis))
 }
 
 proptest! {

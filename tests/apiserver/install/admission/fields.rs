@@ -4,6 +4,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{assert_one_error, autoscaler, autoscaler_with, metric, submit};
+use crate::test_env::TestEnv;
 
 /// Returns the errors for an autoscaler that has `value` at `path`. Panics if the autoscaler is accepted.
 async fn rejected(path: &str, value: Value) -> Vec<String> {
