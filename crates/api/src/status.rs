@@ -65,6 +65,7 @@ pub const MAX_CONDITION_MESSAGE: usize = 32_768;
 
 /// The latest readings and decisions, what limits scaling, and when the replica count may change next. Only the
 /// operator writes the status.
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
@@ -75,7 +76,6 @@ pub struct Status {
 
     /// When the operator scaled the target to zero, because there was no work or because of a schedule. Absent while
     /// the target has replicas, and if a user has scaled it to 0, which pauses the autoscaler.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub asleep_since: Option<Time>,
 
@@ -94,7 +94,6 @@ pub struct Status {
     pub current_metrics: Vec<MetricStatus>,
 
     /// The replica count in the spec of the target when the operator last read it. Absent while the mode is Paused.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current_replicas: Option<i32>,
 
     /// The last five decisions that changed something, one line each. The newest is the last.
@@ -104,119 +103,103 @@ pub struct Status {
 
     /// The replica count that the operator decided on. It differs from currentReplicas while a change is in progress,
     /// if a change is rejected, or if mode is DryRun.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub desired_replicas: Option<i32>,
 
     /// The mode in which the operator runs this autoscaler: spec.mode, unless the annotation
     /// metricautoscaler.dev/paused-until or the operator's flag --max-mode restricts it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mode")]
     pub effective_mode: Option<Mode>,
 
     /// Past recommendations and changes, in a compact format. The operator restores them after a restart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_HISTORY))]
     pub history: Option<String>,
 
     /// The time since which the target has had replicas but no work. Set only if minReplicas is 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub idle_since: Option<Time>,
 
     /// Replicas of the target when this status was written. After a restart, the operator compares them with the target
     /// to detect a change that another writer made in the meantime.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_replicas: Option<i32>,
 
     /// When the operator last scaled the target.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub last_scale_time: Option<Time>,
 
     /// The state that the operator keeps between membership operations. In an operation, one member leaves or joins, or
     /// the other members forget a member whose pod is gone. Absent without spec.membership.
+    #[serde_with(skip_apply)]
     #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub membership: Option<MembershipStatus>,
 
     /// The earliest time at which a delayed change can be made. Absent if no change is delayed, or if the end of the
     /// delay is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub next_change_time: Option<Time>,
 
     /// The schedule that starts next, with its replica count and its period.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_SCHEDULE_LINE))]
     pub next_schedule: Option<String>,
 
     /// The time since which too few replicas have been Ready, without their number rising. status.summary gives the
     /// cause. This field is absent for the first two minutes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub not_ready_since: Option<Time>,
 
     /// When the operator observed the state in this status. It writes the status when something changes, not at every
     /// evaluation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub observed_at: Option<Time>,
 
     /// Generation of the spec that this status is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
     /// The membership operation in progress: one member is leaving, joining or being forgotten. Absent if there is
     /// none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<OperationStatus>,
 
     /// The Lease of the operator that wrote this status, as NAMESPACE/NAME. If that Lease has no holder or has expired,
     /// the operator is not running, and this status is outdated.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     // A namespace has at most 63 characters, and the name of a Lease 253.
     #[schemars(length(max = 317))]
     pub operator_lease: Option<String>,
 
     /// The digests of the queries that have had series, if a query can return a default value such as vector(0). That
     /// value causes no scale-down until a metric has had series.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     // Eight metrics and five queries of a queue, each with eight digits and a space.
     #[schemars(length(max = 128))]
     pub queries_with_series: Option<String>,
 
     /// The peak number of Ready replicas, and since when there have been fewer, in a compact format. The operator uses
     /// it to distinguish broken replicas from new ones, even after a restart. Set only if a metric uses target.value.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_READINESS))]
     pub readiness: Option<String>,
 
     /// The replicas that turned unready, and their recent recoveries, in a compact format. They can block a
     /// scale-down, even after a restart of the operator.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     // Two replica counts, and eight more with their times.
     #[schemars(length(max = 256))]
     pub readiness_loss: Option<String>,
 
     /// With spec.rebalance: the times of past rebalances.
+    #[serde_with(skip_apply)]
     #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub rebalance: Option<RebalanceStatus>,
 
     /// The last result of spec.maxReplicasFrom, rounded down. Absent if no cap applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = i32::MAX))]
     pub replica_cap: Option<i32>,
 
     /// The time at which replicaCap ends. Set only while the query of spec.maxReplicasFrom fails.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub replica_cap_until: Option<Time>,
 
     /// The last time that another writer reset the replica count.
+    #[serde_with(skip_apply)]
     #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
     pub replicas_reset: Option<ReplicasReset>,
 
     /// The time since which spec.busyPods has delayed a scale-down. The longest wait counts from this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "time")]
     pub scale_down_waiting_since: Option<Time>,
 
@@ -227,18 +210,16 @@ pub struct Status {
     pub sources: Vec<String>,
 
     /// The state of the autoscaler in one sentence.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_SUMMARY))]
     pub summary: Option<String>,
 
     /// UID of the target that the history belongs to. If the target is deleted and recreated, a new history begins.
-    #[serde(default, rename = "targetUID", skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "targetUID")]
     #[schemars(length(max = 128))]
     pub target_uid: Option<String>,
 
     /// The current value and the target value of each metric, such as 173/100 (avg). kubectl get shows this field as a
     /// column.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = MAX_TARGETS))]
     pub targets: Option<String>,
 }

@@ -152,6 +152,8 @@ pub enum Cause {
     CannotWake {
         /// The reason, as a clause that names the selector.
         reason: String,
+        /// Whether its series are those of the target's own pods.
+        is_own: bool,
     },
     /// A query of `spec.queue` has this unusable reading, so the slots may be too few (R39).
     UnusableQueuePart(QueuePart, Reading),

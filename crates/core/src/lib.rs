@@ -40,8 +40,8 @@
 //! ```
 //!
 //! The formula is [`ratio::desired_replicas`].
-//! This crate reads no clock, does no I/O and uses
-//! no Kubernetes types, so every decision can be replayed and every rule has a plain unit test.
+//! This crate reads no clock, does no I/O and uses no Kubernetes types,
+//! so every decision can be replayed and every rule has a plain unit test.
 //! [`mod@membership`] decides how members leave and join a cluster. [`schedule`], [`forecast`] and [`cap`] compute
 //! parts of the [`Observation`]. [`queue`] turns a queue's queries into one metric. [`removal`] chooses the pods that a
 //! scale-down removes.
@@ -74,7 +74,6 @@ pub mod removal;
 pub mod replicas;
 mod rollout;
 pub mod schedule;
-mod standing;
 mod startup;
 
 pub use backoff::Backoff;
@@ -88,7 +87,6 @@ pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
-pub use probe::ReplicasBefore;
 pub use quantity::Quantity;
 pub use reading::{Evidence, Failure, FailureClass, Reading};
 pub use replicas::{Direction, Replicas, Seconds};

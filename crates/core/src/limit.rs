@@ -1,6 +1,7 @@
 //! The limits that keep the replica count from following a recommendation.
 
 use jiff::{SignedDuration, Timestamp};
+use strum::IntoStaticStr;
 
 use crate::replicas::Direction;
 use crate::{Reading, Replicas, Rollout, Seconds};
@@ -19,7 +20,8 @@ pub struct Limit {
 }
 
 /// The kind of a [`Limit`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum LimitCause {
     /// A metric that is not Fresh blocks scaling down (R11).
     MetricNotFresh {

@@ -1,4 +1,4 @@
-//! The result of one metric. It stays in one piece from its query to the decision.
+//! The result of one metric.
 
 use crate::finding::Effect;
 use crate::forecast::Forecast;
@@ -21,7 +21,7 @@ pub struct Measured {
     pub other_pod: Option<String>,
     /// The metric's forecast (R33).
     pub forecast: Option<Forecast>,
-    /// The query of `spec.queue` that has this result (R39).
+    /// The query of `spec.queue` that returned this result (R39).
     pub part: Option<QueuePart>,
     /// Whether the result is +Inf. That counts as pending work, and never as 0 (R4, R25).
     pub is_infinite: bool,

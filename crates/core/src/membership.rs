@@ -157,27 +157,10 @@ pub enum Wait {
 }
 
 /// Advances an operation by one event, and returns the state to store and the next action.
-pub fn step(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    step_with(operation, event, profile, &Outliving::default(), now)
-}
-
-/// Advances an operation like [`step`]. Use it if the profile has drain steps whose effect remains after the pod is
-/// deleted (M21).
-pub fn step_with(
-    operation: &Operation,
-    event: &Event,
-    profile: &Profile,
-    outliving: &Outliving,
-    now: Timestamp,
-) -> Step {
-    step_with_pod_start(operation, event, profile, outliving, None, now)
-}
-
-/// Advances an operation like [`step_with`], but gives a new pod the time to join before it is withdrawn (M8).
 ///
 /// `pod_start` is when the first container of the subject's pod started or, if none has, when the pod was scheduled. It
-/// is `None` if the pod has no node, which [`step`] and [`step_with`] assume.
-pub fn step_with_pod_start(
+/// is `None` if the pod has no node. From then on, a new pod has the time to join before it is withdrawn (M8).
+pub fn step(
     operation: &Operation,
     event: &Event,
     profile: &Profile,

@@ -5,10 +5,8 @@ use jiff::{SignedDuration, Timestamp};
 use crate::cap::Cap;
 use crate::per_pod::Pod;
 use crate::removal::RemovalInput;
-pub use crate::rollout::Rollout;
 use crate::schedule::{Scheduled, Schedules};
-pub use crate::standing::Standing;
-use crate::{History, Measured, Replicas, Seconds, Startup};
+use crate::{History, Measured, Replicas, Rollout, Seconds, Startup};
 
 /// Everything that a decision reads, apart from the policy and the history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,7 +27,7 @@ pub struct Observation {
     pub rollout: Option<Rollout>,
     /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
     pub has_old_replica_set: bool,
-    /// The result of each metric of the policy, in its order. The results of a queue's queries stand for its metric.
+    /// The result of each metric of the policy, in its order. A queue has one result for each of its queries.
     pub metrics: Vec<Measured>,
     /// Whether a query could detect work while the target has no pods (R25), or `None` before the probe.
     pub would_wake: Option<bool>,
@@ -45,6 +43,16 @@ pub struct Observation {
     pub has_invalid_pause: bool,
     /// Whether the decision will be applied or only reported.
     pub standing: Standing,
+}
+
+/// Whether a decision is applied or only reported. This affects how it is recorded in the history (R14).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Standing {
+    /// The decision is applied: the mode is `Active`, and there is no conflicting writer.
+    #[default]
+    Acts,
+    /// The decision is only reported, as in the mode `DryRun`.
+    Reports,
 }
 
 impl Observation {

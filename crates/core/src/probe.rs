@@ -75,16 +75,6 @@ pub struct ReplicasBefore {
     pub with_targets: Replicas,
 }
 
-impl ReplicasBefore {
-    /// Creates a value with both counts set to `replicas`.
-    pub const fn of(replicas: Replicas) -> Self {
-        Self {
-            with_series: replicas,
-            with_targets: replicas,
-        }
-    }
-}
-
 /// Adds `living` to the reading: the query's result without ended series, or with its selectors read at the same time.
 ///
 /// If series may have just ended, `earlier` is the result that `living` had before they ended. `earlier` limits a

@@ -39,7 +39,7 @@ impl<'a> Evaluation<'a> {
     /// A steady target needs checks only for a new empty or default result, or while its samples are late.
     pub async fn decide(&mut self, host: &mut impl Host) -> Option<Tentative> {
         let results = &mut self.0;
-        asleep::check(results, host);
+        asleep::check(results, host).await?;
         latency::read_recent(results, host).await?;
         let mut tentative = results.decide(host);
         if empty_rates::check(results, &tentative, host).await? {

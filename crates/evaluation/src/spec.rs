@@ -7,9 +7,8 @@ mod mistakes;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
-use autoscaler_api::{OwnerCheck, Queue, ReadyPolicy, Spec};
+use autoscaler_api::{OwnerCheck, Queue, ReadyPolicy, Spec, SpecError};
 use autoscaler_core::queue::{self, QueuePart};
 use autoscaler_core::schedule::{Scheduled, Schedules};
 use autoscaler_core::{Policy, Seconds, WhenMissing};

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use autoscaler_api::KIND;
-use autoscaler_api::Spec;
+use autoscaler_api::{KIND, Spec};
 use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy};
 use autoscaler_evaluation::spec::CompiledSpec;
 use autoscaler_promql::{PlannedQuery, ProbeContext};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use autoscaler_api::profile::{
     Asked, CredentialRule, HttpMethod, MoveClients, ProfileSpec, Recipient, StepUndo, TlsRule,
 };
-use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step_with_pod_start};
+use autoscaler_core::membership::{Event, GateTime, Operation, Outliving, Profile, Step, step};
 use jiff::Timestamp;
 
 use crate::expression::Expression;
@@ -120,9 +120,9 @@ impl Compiled {
         &self.0.machine
     }
 
-    /// Decides the next step of an operation with this profile. See [`step_with_pod_start`].
+    /// Decides the next step of an operation with this profile. See [`step`].
     pub fn advance(&self, operation: &Operation, event: &Event, pod_start: Option<Timestamp>, now: Timestamp) -> Step {
-        step_with_pod_start(operation, event, self.machine(), &self.outliving(), pod_start, now)
+        step(operation, event, self.machine(), &self.outliving(), pod_start, now)
     }
 
     /// Returns the drain steps whose effect outlives the member's pod, such as an entry in an exclusion list. The

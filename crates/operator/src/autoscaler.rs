@@ -261,7 +261,9 @@ impl Autoscaler {
         let chosen = sources.choose(spec.sources(), &self.snapshot.namespace);
         if chosen.identities != self.memory.sources.identities && self.memory.history.last_replicas.is_some() {
             self.reload_history(Continuity::Broken, self.latest);
-            self.memory.evaluation.queries_with_series.clear();
+            if chosen.replaces_one_of(&self.memory.sources) {
+                self.memory.evaluation.queries_with_series.clear();
+            }
         }
         self.memory.sources = chosen;
     }

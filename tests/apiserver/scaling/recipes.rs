@@ -104,7 +104,7 @@ async fn r35_pod_that_awaits_its_first_scrape_raises_no_warning_about_the_cap() 
         .add_target("cap-new-pod", exporter.address(), &labels)
         .unwrap();
     let message = env.wait_condition("web", "ReplicaCapAvailable", "True", "CapComputed");
-    assert_mentions(&message.await, &["incomplete"]);
+    assert_mentions(&message.await, &["no scale-down", "3 of the target's pods", "quota"]);
     env.set_load(900.0).await;
     wait_capped(&env, 9, 4).await;
     operator.wait_evaluations(3).await;

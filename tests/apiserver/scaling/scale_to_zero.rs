@@ -187,6 +187,12 @@ async fn r25_target_wakes_after_five_minutes_without_series_unless_that_means_no
         ("other", json!({"metrics": [lag, metric(env.load(), None)]}), 0),
         ("own", json!({"metrics": [zero, own]}), 0),
         (
+            "live",
+            json!({"metrics": [lag, metric(env.load() + " or vector(0)", None)]}),
+            0,
+        ),
+        ("constants", json!({"metrics": [lag, constant]}), 1),
+        (
             "off",
             json!({"metrics": [lag], "timeZone": "UTC", "schedules": always}),
             0,
@@ -208,7 +214,7 @@ async fn r25_target_wakes_after_five_minutes_without_series_unless_that_means_no
     env.exporter.set("lag", 0.0);
     env.exporter.set(r#"busy{pod="own-0"}"#, 0.0);
     env.set_load(0.0).await;
-    let _operator = env.operator().await;
+    let operator = env.operator().await;
     for (name, mut fields, _) in rows.clone() {
         fields["minReplicas"] = json!(0);
         fields["intervalSeconds"] = json!(3);
@@ -217,9 +223,12 @@ async fn r25_target_wakes_after_five_minutes_without_series_unless_that_means_no
         env.create(&env.beta("StatefulSet", name, fields)).await;
     }
     env.wait_wanted("StatefulSet", "own", 0).await;
+    // The next leader has not seen the wake check of `own`.
+    operator.process.terminate(DEADLINE).await.unwrap();
     env.exporter.remove(r#"busy{pod="own-0"}"#);
     env.exporter.remove("lag");
     let ended = Instant::now();
+    let _next = env.operator_with("next", &[]).await;
     env.wait_summary_mentions("web", &["asleep", "one replica starts"])
         .await;
 

@@ -20,7 +20,7 @@ pub fn run(input: &[u8]) {
     let spec: ProfileSpec = serde_json::from_value(spec).expect("it has the shape of a profile");
     match Compiled::compile(&spec) {
         Ok(compiled) => assert_eq!(
-            Compiled::compile(&compiled.spec().clone().into())
+            Compiled::compile(&compiled.spec().clone())
                 .map(|again| again.digest().to_owned())
                 .as_deref(),
             Ok(compiled.digest())

@@ -5,7 +5,6 @@ use autoscaler_core::Replicas;
 use autoscaler_core::membership::safety::{Removal, Wrong};
 use autoscaler_core::membership::{
     AbortCause, Effect, Ended, Event, Fact, Operation, Outliving, Profile, Reply, Step, Stop, Then, Work, adopt, begin,
-    step_with,
 };
 use jiff::Timestamp;
 
@@ -14,7 +13,7 @@ use crate::{Claim, Cluster, Flight, HARD, Leaving, Machine, ORDINALS, Pod, SOFT,
 
 /// Runs one step of the real state machine, as the operator calls it.
 pub fn step(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
-    step_with(operation, event, profile, &outliving(profile), now)
+    autoscaler_core::membership::step(operation, event, profile, &outliving(profile), None, now)
 }
 
 /// Returns the steps whose effect outlives the pod. In this model, the other members store every such effect.

@@ -231,12 +231,13 @@ impl Operator {
             "{:?}",
             (target.ready(now), target.replicas, target.rollout(), target.replaced)
         );
-        let mut observed = ReadyReplicas::default();
-        observed.ready = target.ready(now);
-        observed.replicas = target.replicas;
-        observed.template = Some(&template);
-        observed.version = &version;
-        observed.progress_deadline = Startup::PROGRESS_DEADLINE;
+        let observed = ReadyReplicas {
+            ready: target.ready(now),
+            replicas: target.replicas,
+            template: Some(&template),
+            version: &version,
+            progress_deadline: Startup::PROGRESS_DEADLINE,
+        };
         let readiness = &mut self.history.readiness;
         observed.record(
             readiness,

@@ -210,7 +210,7 @@ pub fn cause(cause: &Cause) -> String {
             "{} has had no series for 6 hours: if its name, its labels or the source are wrong, it never scales the target up",
             short(selector)
         ),
-        Cause::CannotWake { reason } => format!(
+        Cause::CannotWake { reason, .. } => format!(
             "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
         Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::readings::reading(reading)),

@@ -1,7 +1,7 @@
 //! Finds a conflict with another writer over a target with `spec.membership`, which the operator then does not scale
 //! (R22).
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::{Change, ChangeCause, Contention, History, horizon};
 use crate::{Policy, Replicas};
@@ -16,7 +16,7 @@ impl History {
         replicas: Replicas,
         now: Timestamp,
     ) -> Option<Contention> {
-        self.changes.contention_within(SignedDuration::MAX, now)?;
+        self.changes.contention(now)?;
         let last = self.changes.as_slice().last().copied();
         if let Some(ours) = last.filter(|last| last.cause == ChangeCause::Ours && last.to != replicas) {
             let external = Change {
@@ -27,6 +27,6 @@ impl History {
             };
             self.changes.record(external, horizon(policy));
         }
-        self.changes.contention_within(SignedDuration::MAX, now)
+        self.changes.contention(now)
     }
 }

@@ -1,7 +1,7 @@
 //! The stored state of an operation, in which one member leaves, joins or is forgotten.
 
 use jiff::Timestamp;
-use strum::IntoStaticStr;
+use strum::{IntoStaticStr, VariantNames};
 
 use crate::{Replicas, Seconds};
 
@@ -207,7 +207,8 @@ pub struct Looks {
 }
 
 /// The outcome of an operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub enum Ended {
     /// The operation completed as planned.
     Done,

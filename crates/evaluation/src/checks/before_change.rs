@@ -72,7 +72,7 @@ fn judge_waking(results: &mut Results<'_>, outcomes: Vec<WakeOutcome>, memory: &
         };
         if outcome.is_ok() && results.only_default.iter().any(|(it, _)| *it == index) {
             let reason = "it has never had series, and whenMissing is not Zero".to_owned();
-            outcome = Err(Cause::CannotWake { reason });
+            outcome = Err(Cause::CannotWake { reason, is_own: false });
         }
         would_wake |= outcome.is_ok();
         match outcome {

@@ -5,8 +5,7 @@ mod metadata;
 
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::limits::MAX_METRICS;
-use autoscaler_api::{GROUP, KIND};
-use autoscaler_api::{Spec, VERSION};
+use autoscaler_api::{GROUP, KIND, Spec, VERSION};
 use autoscaler_core::Seconds;
 use serde_json::{Map, Value, json};
 

@@ -1,8 +1,7 @@
 //! Finds mistakes in schedules, and metrics that do not suit a forecast.
 
-use autoscaler_api::Queue;
-use autoscaler_api::SpecError;
 use autoscaler_api::convert::Calendar;
+use autoscaler_api::{Queue, SpecError};
 
 use super::finding::{Mistake, QUERY, Rule};
 use crate::autoscaler::Autoscaler;

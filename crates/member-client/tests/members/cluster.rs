@@ -43,7 +43,7 @@ impl TestCluster {
         let mut spec = built_in(profile).unwrap().spec().clone();
         let (port, members) = members(count, acceptor).await;
         spec.member.port = i32::from(port);
-        let profile = Compiled::compile(&spec.into()).unwrap();
+        let profile = Compiled::compile(&spec).unwrap();
         let pods = (0..)
             .zip(&members)
             .map(|(ordinal, (ip, _))| pod(ordinal, *ip))

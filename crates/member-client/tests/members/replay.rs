@@ -11,7 +11,7 @@ mod scenario;
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::membership::{Event, Fact, View, World, step};
+use autoscaler_core::membership::{self, Event, Fact, Operation, Outliving, Step, View, World};
 use autoscaler_testkit::wait::{DEADLINE, eventually};
 use model::{Action, Cluster, now, profile};
 use rstest::rstest;
@@ -121,4 +121,8 @@ impl Findings {
             drained: world.drained,
         }
     }
+}
+
+fn step(operation: &Operation, event: &Event, profile: &membership::Profile, now: jiff::Timestamp) -> Step {
+    membership::step(operation, event, profile, &Outliving::default(), None, now)
 }

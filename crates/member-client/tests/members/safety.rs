@@ -180,7 +180,7 @@ async fn missing_credential_blocks_requests_unless_it_is_optional(#[case] option
     let mut fixture = TestCluster::new("vernemq", 2).await;
     let mut spec = fixture.profile.spec().clone();
     spec.member.credential.as_mut().unwrap().optional = Some(optional);
-    fixture.profile = autoscaler_member_client::Compiled::compile(&spec.into()).unwrap();
+    fixture.profile = autoscaler_member_client::Compiled::compile(&spec).unwrap();
     let found = fixture.look().await;
     fixture.act(HARD).await;
     assert_eq!(!fixture.leaver().received().is_empty(), asked);
@@ -296,7 +296,7 @@ async fn m19_hanging_prometheus_does_not_make_the_proof_stale() {
     progress.http = None;
     progress.promql = Some("queues".to_owned());
     progress.expr = "value".to_owned();
-    fixture.profile = Compiled::compile(&spec.into()).unwrap();
+    fixture.profile = Compiled::compile(&spec).unwrap();
     let members = Members::new().unwrap();
     for (work, seconds) in [
         (Leave::Gating, 6.0),

@@ -52,7 +52,7 @@ async fn fixture(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: 
         name: "etcd-client".to_owned(),
         server_name: server_name.map(str::to_owned),
     });
-    fixture.profile = Compiled::compile(&spec.into()).unwrap();
+    fixture.profile = Compiled::compile(&spec).unwrap();
     fixture.cluster.tls = tls;
     fixture.all_respond(
         LIST,

@@ -2,8 +2,7 @@
 
 mod requests;
 
-use autoscaler_api::Rebalance;
-use autoscaler_api::{Membership, Mode, ScaleTargetRef, Spec, SpecError, Status, annotations};
+use autoscaler_api::{Membership, Mode, Rebalance, ScaleTargetRef, Spec, SpecError, Status, annotations};
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::{DynamicObject, ObjectMeta};

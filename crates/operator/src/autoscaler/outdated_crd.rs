@@ -1,8 +1,8 @@
 //! Handles an installed CRD that is older than the operator. The API server rejects a whole server-side apply if one
 //! field is missing from the schema.
 //!
-//! The operator then leaves that field out, and goes on scaling. Only without an [`ESSENTIAL`] field does the autoscaler
-//! stop, and report that in a status with the previously accepted fields. The rejected status is retried with
+//! The operator then leaves that field out, and goes on scaling. If an [`ESSENTIAL`] field is missing, the autoscaler
+//! stops, and reports that in a status with the previously accepted fields. The rejected status is retried with
 //! exponential backoff, at most five minutes apart, until the CRD is updated.
 
 use std::fmt;

@@ -108,7 +108,7 @@ impl Source for Queries<'_> {
     }
 
     async fn would_wake(&self, metric: &QueryMetric, names: Option<&PodNames>) -> Result<Option<Cause>, Cause> {
-        let cannot = |reason| Err(Cause::CannotWake { reason });
+        let cannot = |reason| Err(Cause::CannotWake { reason, is_own: false });
         if let Err(error) = &self.seen.pods {
             return cannot(format!("the target's pods are unknown: {error}"));
         }

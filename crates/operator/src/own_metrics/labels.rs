@@ -2,7 +2,7 @@
 //! depend on them.
 
 use autoscaler_core::membership::{Ended, Operation};
-use autoscaler_core::{Decision, Direction, LimitCause};
+use autoscaler_core::{Decision, Direction};
 use autoscaler_promql::{Outcome, RequestKind};
 use prometheus_client::encoding::EncodeLabelSet;
 use strum::{IntoStaticStr, VariantNames};
@@ -106,23 +106,14 @@ pub(super) struct ByOperation {
 }
 
 impl ByOperation {
-    const DONE: &str = "done";
-    const ABORTED: &str = "aborted";
-    const WITHDRAWN: &str = "withdrawn";
-    const OVERTAKEN: &str = "overtaken";
-
-    pub(super) const OUTCOMES: [&str; 4] = [Self::DONE, Self::ABORTED, Self::WITHDRAWN, Self::OVERTAKEN];
-
     pub(super) fn new(operation: &Operation, ended: Ended) -> Self {
-        let (outcome, cause) = match ended {
-            Ended::Done => (Self::DONE, "none"),
-            Ended::Aborted(cause) => (Self::ABORTED, cause.as_str()),
-            Ended::Withdrawn => (Self::WITHDRAWN, "none"),
-            Ended::Overtaken => (Self::OVERTAKEN, "none"),
+        let cause = match ended {
+            Ended::Aborted(cause) => cause.as_str(),
+            Ended::Done | Ended::Withdrawn | Ended::Overtaken => "none",
         };
         Self {
             operation: operation.work.kind(),
-            outcome,
+            outcome: ended.into(),
             cause,
         }
     }
@@ -132,7 +123,7 @@ impl ByOperation {
     pub(super) fn done() -> Self {
         Self {
             operation: "Leave",
-            outcome: Self::DONE,
+            outcome: Ended::Done.into(),
             cause: "none",
         }
     }
@@ -156,24 +147,7 @@ impl ByDecision {
     pub(super) fn new(decision: &Decision) -> Self {
         Self {
             direction: Direction::between(decision.current, decision.desired).map_or("none", Direction::as_str),
-            limit: decision.limit().map_or("none", |limit| limit_name(&limit.cause)),
+            limit: decision.limit().map_or("none", |limit| (&limit.cause).into()),
         }
-    }
-}
-
-fn limit_name(cause: &LimitCause) -> &'static str {
-    match cause {
-        LimitCause::MetricNotFresh { .. } => "metric_not_fresh",
-        LimitCause::Window { .. } => "window",
-        LimitCause::Rate { .. } => "rate",
-        LimitCause::Disabled { .. } => "disabled",
-        LimitCause::Cooldown { .. } => "cooldown",
-        LimitCause::Rollout(_) => "rollout",
-        LimitCause::ClockSkew { .. } => "clock_skew",
-        LimitCause::InvalidPause => "invalid_pause",
-        LimitCause::DataGap { .. } => "data_gap",
-        LimitCause::AwaitsSamples { .. } => "awaits_samples",
-        LimitCause::Min => "min",
-        LimitCause::Max => "max",
     }
 }

@@ -3,13 +3,13 @@
 use std::fmt;
 use std::time::Duration;
 
+use autoscaler_core::membership::Ended;
 use autoscaler_core::reading::ReadingClass;
 use autoscaler_core::{FailureClass, Replicas};
 use autoscaler_promql::{Observer, Outcome, RequestKind};
 use prometheus_client::encoding::text::encode;
 use strum::{VariantArray, VariantNames};
 
-use super::labels::ByOperation;
 use super::{
     ConditionGauge, EvaluationOutcome, EventOutcome, Gauges, Metrics, ObjectName, OperationGauge, ReadingGauges,
     ScaleWriteOutcome, ValueExport,
@@ -124,7 +124,7 @@ pub fn outcomes() -> Vec<(&'static str, Vec<&'static str>)> {
             ScaleWriteOutcome::VARIANTS.to_vec(),
         ),
         ("metric_autoscaler_events_total", EventOutcome::VARIANTS.to_vec()),
-        ("metric_autoscaler_operations_total", ByOperation::OUTCOMES.to_vec()),
+        ("metric_autoscaler_operations_total", Ended::VARIANTS.to_vec()),
     ]
 }
 

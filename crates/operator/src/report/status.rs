@@ -6,10 +6,9 @@ mod conditions;
 mod planning;
 pub(super) mod resets;
 
-use autoscaler_api::Mode;
 use autoscaler_api::conditions::{clip, reason};
 use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_TARGETS, Summary};
-use autoscaler_api::{MetricStatus, Status};
+use autoscaler_api::{MetricStatus, Mode, Status};
 use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
 use autoscaler_core::queue::{self, QueuePart};

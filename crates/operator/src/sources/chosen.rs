@@ -1,6 +1,7 @@
 //! Resolves an autoscaler's sources once per evaluation, so that a query and its probe use the same source even if the
 //! sources file is reloaded between them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use autoscaler_core::{Failure, FailureClass};
@@ -47,6 +48,20 @@ impl ResolvedSources {
             .first()
             .and_then(|identity| identity.split(' ').next())
             .unwrap_or(DEFAULT)
+    }
+
+    /// Returns whether a source that `earlier` also has may now return other data.
+    pub(crate) fn replaces_one_of(&self, earlier: &Self) -> bool {
+        let by_name = |sources: &Self| -> BTreeMap<String, String> {
+            let default = sources.identities.is_empty().then(|| DEFAULT.to_owned());
+            let all = sources.identities.iter().cloned().chain(default);
+            all.map(|it| (it.split(' ').next().unwrap_or_default().to_owned(), it))
+                .collect()
+        };
+        let earlier = by_name(earlier);
+        by_name(self)
+            .iter()
+            .any(|(name, now)| earlier.get(name).is_some_and(|before| before != now))
     }
 
     /// Returns the client of the named source, or the reason why it is unusable.

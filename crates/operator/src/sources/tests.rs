@@ -194,3 +194,12 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn r4_only_a_changed_source_replaces_one() {
+    let of = |names: &[&str]| ResolvedSources::remembered(names.iter().map(ToString::to_string).collect());
+    assert!(!of(&["default", "team (1)"]).replaces_one_of(&of(&[])));
+    assert!(!of(&[]).replaces_one_of(&of(&["default", "team (1)"])));
+    assert!(of(&["team (2)"]).replaces_one_of(&of(&["default", "team (1)"])));
+    assert!(of(&["default (1)"]).replaces_one_of(&of(&[])));
+}

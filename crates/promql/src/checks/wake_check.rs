@@ -51,7 +51,7 @@ pub async fn would_wake<Probed: Future<Output = Result<Origin, Failure>>>(
     query: &PlannedQuery,
     origin: impl Fn(Leaf) -> Probed,
 ) -> Result<Option<Cause>, Cause> {
-    let cannot = |reason| Cause::CannotWake { reason };
+    let cannot = |reason| Cause::CannotWake { reason, is_own: false };
     let leaves = match query.plan() {
         Ok(plan) => &plan.leaves,
         // A query without selectors, such as a schedule with `hour()`, works without pods.
@@ -67,14 +67,14 @@ pub async fn would_wake<Probed: Future<Output = Result<Origin, Failure>>>(
     let origins = origins.map_err(|failure| cannot(format!("its probe failed: {}", explain::why_failed(&failure))))?;
 
     let unable = leaves.iter().zip(&origins);
-    let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin.obstacle()?)));
+    let unable = unable.filter_map(|(leaf, origin)| Some((leaf, origin, origin.obstacle()?)));
     let unable: Vec<_> = unable.collect();
-    let selectors: Vec<_> = unable.iter().map(|(leaf, _)| &leaf.selector).collect();
+    let selectors: Vec<_> = unable.iter().map(|(leaf, ..)| &leaf.selector).collect();
     match unable.first() {
-        Some((leaf, obstacle)) if !query.depends_on_series_without(&selectors) => Err(cannot(format!(
-            "the series of {} come only from {obstacle}",
-            leaf.name()
-        ))),
+        Some((leaf, _, obstacle)) if !query.depends_on_series_without(&selectors) => Err(Cause::CannotWake {
+            reason: format!("the series of {} come only from {obstacle}", leaf.name()),
+            is_own: unable.iter().all(|(_, origin, _)| **origin == Origin::OwnPods),
+        }),
         _ if origins.iter().all(|origin| *origin == Origin::NoSeries) => {
             Ok(leaves.first().map(|leaf| Cause::NeverSeen { selector: leaf.name() }))
         }

@@ -36,18 +36,18 @@ fn metrics(query: &str, target: &Value) -> Value {
 
 #[rstest]
 #[case::queue_with_value("max by (queue) (sidekiq_queue_backlog{NS})", "value", "50", 10)]
-#[case::busiest_pod("max(kv_cache_usage_perc{NS})", "averageValue", "0.6", 2)]
+#[case::busiest_pod("max(kv_cache_usage_perc{NS})", "averageValue", "0.6", 5)]
 #[case::smoothed_pod_count(
     "sum(avg_over_time(sidekiq_queue_backlog{NS}[5s])) / sum(avg_over_time(kube_statefulset_status_replicas{NS}[5s]))",
     "averageValue",
     "50",
-    3
+    5
 )]
 #[case::pod_count_with_a_default(
     "sum(sidekiq_queue_backlog{NS}) / (sum(kube_statefulset_status_replicas{NS}) or vector(1))",
     "averageValue",
     "50",
-    3
+    5
 )]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
@@ -65,15 +65,12 @@ async fn r45_remedy_from_the_warning_settles_at_the_needed_replicas(
         env.prometheus.wait_for(&query, |value| value > 0.0).await;
         env.create(&manifest).await;
         let operator = env.operator().await;
-        let is_wrong = || async {
-            let replicas = env.replicas("StatefulSet", "web").await;
-            if wrong > 6 {
-                replicas >= wrong
-            } else {
-                replicas <= wrong
-            }
-        };
-        eventually("the replica count is wrong", DEADLINE, is_wrong).await;
+        // A result that is too low removes no pods.
+        if kind == "averageValue" {
+            env.wait_condition("web", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
+                .await;
+        }
+        env.wait_wanted("StatefulSet", "web", wrong).await;
         let warning = || async { env.events("web", "SuspiciousQuery").await.pop().ok_or("no event") };
         let message = eventually("the Warning is sent", DEADLINE, warning)
             .await

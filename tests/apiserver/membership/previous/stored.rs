@@ -39,6 +39,11 @@ async fn apply_examples(env: &TestEnv, source: &Path, version: &str) -> usize {
         for (number, metric) in metrics.into_iter().flatten().enumerate() {
             metric["name"] = json!(format!("metric-{number}"));
         }
+        // It also lacks scaling to zero, and the HPA's metrics.
+        let is_newer = object["spec"]["minReplicas"] == 0 || !object["spec"]["metrics"][0]["prometheus"].is_object();
+        if is_newer {
+            object["apiVersion"] = json!("metricautoscaler.dev/v1beta1");
+        }
         env.typed("apply --server-side -f -", &object.to_string())
             .await
             .unwrap();
@@ -49,14 +54,19 @@ async fn apply_examples(env: &TestEnv, source: &Path, version: &str) -> usize {
 /// Lets a cooldown keep `cooling` at 4 replicas, and unready pods keep `web` at 4, while the load needs 1.
 async fn hold_two_targets(env: &TestEnv, version: &str) {
     let query = format!("sum(jobs{{namespace=\"{}\"}})", env.namespace);
-    env.exporter.set("jobs", 400.0);
+    let set_jobs_of_each_pod = |jobs| {
+        for pod in 0..4 {
+            env.exporter.set(&format!("jobs{{exported_pod=\"web-{pod}\"}}"), jobs);
+        }
+    };
+    set_jobs_of_each_pod(100.0);
     for (name, cooldown) in [("cooling", 3_600), ("web", 0)] {
         let metric = json!({"name": "jobs", "prometheus": {"query": query}, "target": {"averageValue": 100}});
         let fields = json!({"metrics": [metric], "cooldown": {"scaleDownSeconds": cooldown}});
-        env.workload("Deployment", name, 1).await;
-        let manifest = env.beta("Deployment", name, fields).replace("v1beta1", version);
+        env.workload("StatefulSet", name, 1).await;
+        let manifest = env.beta("StatefulSet", name, fields).replace("v1beta1", version);
         env.typed("apply -f -", &manifest).await.unwrap();
-        env.wait_replicas("Deployment", name, 4).await;
+        env.wait_replicas("StatefulSet", name, 4).await;
     }
     env.wait_status("web", "all pods are Ready", |it| {
         (it.current_replicas == Some(4) && it.not_ready_since.is_none()).then_some(())
@@ -64,7 +74,7 @@ async fn hold_two_targets(env: &TestEnv, version: &str) {
     .await;
     turn_unready(env, 3).await;
     env.wait_summary_mentions("web", &["1 of 4"]).await;
-    env.exporter.set("jobs", 100.0);
+    set_jobs_of_each_pod(25.0);
     env.wait_condition("cooling", "ScalingLimited", "True", "CoolingDown")
         .await;
     env.wait_summary_mentions("web", &["4 replicas stay"]).await;
@@ -108,7 +118,7 @@ async fn assert_continues(case: &CrashCase, name: &str, before: &[Value]) -> Vec
         }
     }
     for held in ["cooling", "web"] {
-        assert_eq!(env.replicas("Deployment", held).await, 4, "{held} under {name}");
+        assert_eq!(env.replicas("StatefulSet", held).await, 4, "{held} under {name}");
     }
     after
 }

@@ -74,6 +74,7 @@ fn each_data_check_has_its_own_message() {
         Cause::Infinite,
         Cause::NeverSeen { selector: selector() },
         Cause::CannotWake {
+            is_own: true,
             reason: "its probe failed".to_owned(),
         },
         Cause::TooFewSamples { selector: selector() },

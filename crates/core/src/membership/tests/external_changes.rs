@@ -33,7 +33,7 @@ fn m9_profile_edit_aborts_a_leave_only_before_the_commit() {
     world.subject.is_leaving = Fact::Yes;
     let mut edited = profile();
     edited.digest = "second".to_owned();
-    let look = |operation: &Operation| step(operation, &Event::Looked(Box::new(world.clone())), &edited, at(1));
+    let look = |operation: &Operation| stepped(operation, &Event::Looked(Box::new(world.clone())), &edited, at(1));
     let before = on_its_way(&world, draining(1, false));
     let cause = AbortCause::Stop(Stop::ProfileChanged);
     assert_eq!(

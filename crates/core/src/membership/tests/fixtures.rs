@@ -140,7 +140,7 @@ pub(super) fn on_its_way(world: &World, work: Work) -> Operation {
 }
 
 pub(super) fn run_check(operation: &Operation, world: &World, seconds: i64) -> Step {
-    step(
+    stepped(
         operation,
         &Event::Looked(Box::new(world.clone())),
         &profile(),
@@ -166,4 +166,9 @@ pub(super) fn draining(step: usize, committed: bool) -> Work {
 
 pub(super) fn replicas(count: u32) -> Replicas {
     Replicas::new(count)
+}
+
+/// Advances an operation whose steps leave nothing behind, and whose subject has no new pod.
+pub(super) fn stepped(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step(operation, event, profile, &Outliving::default(), None, now)
 }

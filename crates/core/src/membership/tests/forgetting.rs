@@ -15,7 +15,7 @@ fn with_dead(dead: &[u32]) -> World {
 }
 
 fn replied(operation: &Operation, reply: Reply) -> Operation {
-    step(operation, &Event::Replied(reply), &profile(), at(2)).operation
+    stepped(operation, &Event::Replied(reply), &profile(), at(2)).operation
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn m10_operation_waits_for_the_cluster_to_drop_the_member_if_the_profile_has_no_
     let mut profile = profile();
     profile.can_forget = false;
     let operation = begin(&listed, &profile, name, "op-1", at(0)).unwrap();
-    let looked = |world: World| step(&operation, &Event::Looked(Box::new(world)), &profile, at(1)).then;
+    let looked = |world: World| stepped(&operation, &Event::Looked(Box::new(world)), &profile, at(1)).then;
     assert_eq!(looked(listed), Then::Wait(Wait::Forgotten));
     assert_eq!(looked(with_dead(&[])), Then::End(Ended::Done));
 }

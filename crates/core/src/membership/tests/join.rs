@@ -142,7 +142,7 @@ fn m8_leave_waits_for_a_manually_added_pod_that_is_starting(#[case] start: i64, 
 
 fn check_at_200(operation: &Operation, found: World, pod_start: Option<i64>) -> Step {
     let event = Event::Looked(Box::new(found));
-    step_with_pod_start(
+    crate::membership::step(
         operation,
         &event,
         &profile(),
@@ -469,7 +469,7 @@ fn m3_rejected_scale_up_patch_is_not_repeated_while_a_member_is_down() {
     let mut small = world(3, 4);
     small.subject.uid = None;
     let raise = check_until_action(&begun(&small), &small, 0);
-    let refused = step(&raise.operation, &Event::Replied(Reply::Refused), &profile(), at(0));
+    let refused = stepped(&raise.operation, &Event::Replied(Reply::Refused), &profile(), at(0));
     small.pods[1].is_ready = false;
     let waits = run_check(&refused.operation, &small, 1);
     assert_eq!(waits.then, Then::Wait(Wait::Agreement));

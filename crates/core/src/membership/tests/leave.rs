@@ -272,14 +272,14 @@ fn m7_drain_step_that_got_a_successful_response_is_undone_without_waiting() {
     let mut closed = world(3, 3);
     closed.residue[0] = Fact::Yes;
     let next = |reply| {
-        let replied = step(&sent, &Event::Replied(reply), &profile(), at(1)).operation;
+        let replied = stepped(&sent, &Event::Replied(reply), &profile(), at(1)).operation;
         check_until_action(&replied, &closed, 2).then
     };
     assert_eq!(next(Reply::Expected), Then::Act(Effect::Undo(0)));
     assert_eq!(next(Reply::Unclear), Then::Wait(Wait::UnderWay));
     // If the step was sent twice, the other request may still be in flight.
     sent.attempt = sent.attempt.map(|attempt| Attempt { number: 2, ..attempt });
-    let replied = step(&sent, &Event::Replied(Reply::Expected), &profile(), at(1)).operation;
+    let replied = stepped(&sent, &Event::Replied(Reply::Expected), &profile(), at(1)).operation;
     assert_eq!(
         check_until_action(&replied, &closed, 2).then,
         Then::Wait(Wait::UnderWay)
@@ -363,7 +363,7 @@ fn m19_drain_with_unreadable_progress_is_aborted_only_at_the_overall_deadline() 
     profile.has_progress = true;
     let operation = on_its_way(&world, draining(0, false)).with_attempt(at(880));
     let look = |seconds| {
-        step(
+        stepped(
             &operation,
             &Event::Looked(Box::new(world.clone())),
             &profile,

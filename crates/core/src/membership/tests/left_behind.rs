@@ -20,11 +20,12 @@ fn listing() -> Profile {
 }
 
 fn looked(operation: &Operation, world: &World, seconds: i64) -> Step {
-    step_with(
+    crate::membership::step(
         operation,
         &Event::Looked(Box::new(world.clone())),
         &listing(),
         &outliving(),
+        None,
         at(seconds),
     )
 }
@@ -125,11 +126,12 @@ fn m7_drain_restarts_if_an_uncommitted_step_is_undone_externally() {
     operation.work = Work::Leave(Leave::Patched);
     let operation = operation.with_attempt(at(0));
     let looked = |seconds| {
-        step_with(
+        crate::membership::step(
             &operation,
             &Event::Looked(Box::new(found.clone())),
             &profile,
             &outliving(),
+            None,
             at(seconds),
         )
     };

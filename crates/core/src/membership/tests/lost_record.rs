@@ -236,8 +236,8 @@ fn m15_merging_a_later_check_keeps_its_observations_but_not_its_pending_action()
         )
     };
     (found.epoch, found.progress) = (2, Some(5));
-    let stamped = step(&before, &Event::Looked(Box::new(found.clone())), &profile(), at(1)).operation;
-    let next = step(&stamped, &Event::Looked(Box::new(found)), &profile(), at(2));
+    let stamped = stepped(&before, &Event::Looked(Box::new(found.clone())), &profile(), at(1)).operation;
+    let next = stepped(&stamped, &Event::Looked(Box::new(found)), &profile(), at(2));
     assert_eq!(next.then, Then::Act(Effect::Drain(0)));
     let kept = before.having_seen(&next.operation);
     assert_eq!(

@@ -24,7 +24,7 @@ fn replicas_are_lowered_only_after_the_proof_held_for_the_confirm_time() {
     let mut profile = profile();
     profile.times.confirm = Seconds::new(5);
     let look = |operation: &Operation, world: &World, seconds| {
-        step(
+        stepped(
             operation,
             &Event::Looked(Box::new(world.clone())),
             &profile,
@@ -235,7 +235,7 @@ fn m4_listed_member_without_a_pod_is_forgotten_if_the_profile_supports_it() {
     assert_eq!(run_check(&forget.operation, &small, 61).then, Then::Act(Effect::Forget));
     let mut profile = profile();
     profile.can_forget = false;
-    let waits = step(&gone, &Event::Looked(Box::new(small)), &profile, at(1));
+    let waits = stepped(&gone, &Event::Looked(Box::new(small)), &profile, at(1));
     assert_eq!(waits.then, Then::Wait(Wait::Forgotten));
 }
 
@@ -308,7 +308,7 @@ fn rejected_commit_aborts_the_leave_instead_of_retrying_forever() {
     let mut world = world(3, 2);
     world.done[0] = Fact::Yes;
     let sent = leaving_at(draining(1, true));
-    let refused = step(&sent, &Event::Replied(Reply::Refused), &profile(), at(1)).operation;
+    let refused = stepped(&sent, &Event::Replied(Reply::Refused), &profile(), at(1)).operation;
     let first = run_check(&refused, &world, 60);
     assert_eq!(first.then, Then::Wait(Wait::InDoubt));
     let cause = AbortCause::Refused;

@@ -25,7 +25,7 @@ fn with_progress() -> Profile {
 }
 
 fn run_check_with(profile: &Profile, operation: &Operation, world: &World, seconds: i64) -> Step {
-    step(operation, &Event::Looked(Box::new(world.clone())), profile, at(seconds))
+    stepped(operation, &Event::Looked(Box::new(world.clone())), profile, at(seconds))
 }
 
 /// The cluster needs the partly drained member while another member is failing.
@@ -105,7 +105,7 @@ fn m1_leave_counts_as_committed_even_if_the_commit_was_sent_externally() {
 #[test]
 fn only_a_rejected_drain_step_aborts_the_leave_at_once() {
     let sent = leaving(step_of(0, false)).with_attempt(at(0));
-    let replied = |reply| step(&sent, &Event::Replied(reply), &profile(), at(1));
+    let replied = |reply| stepped(&sent, &Event::Replied(reply), &profile(), at(1));
     let unclear = replied(Reply::Unclear);
     assert_eq!(unclear.then, Then::Look);
     assert_eq!(

@@ -2,8 +2,10 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use autoscaler_core::membership::{Effect, Wait, step};
+use autoscaler_core::membership::{Effect, Wait};
 use model::{Action, Budget, Cluster, HARD, Leaving};
+
+use super::step;
 
 /// A predicate for a state that the trace must reach.
 type Reached = fn(&Cluster) -> bool;

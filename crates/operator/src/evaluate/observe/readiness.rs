@@ -37,12 +37,13 @@ pub(super) fn note(
         (ReadySource::Pods, Err(PodsError::Forbidden(_))) => memory.readiness_loss = ReadinessLoss::default(),
         _ => {}
     }
-    let mut observed = ReadyReplicas::default();
-    observed.ready = target.ready;
-    observed.replicas = target.replicas.unwrap_or_default();
-    observed.template = target.template.as_deref();
-    observed.version = &target.resource_version;
-    observed.progress_deadline = target.progress_deadline;
+    let observed = ReadyReplicas {
+        ready: target.ready,
+        replicas: target.replicas.unwrap_or_default(),
+        template: target.template.as_deref(),
+        version: &target.resource_version,
+        progress_deadline: target.progress_deadline,
+    };
     let readiness = &mut memory.history.readiness;
     observed.record(
         readiness,

@@ -1,8 +1,7 @@
 //! Reports a writer that resets the replica count, and one that keeps doing so at any speed (R22).
 
-use autoscaler_api::ReplicasReset;
 use autoscaler_api::conditions::{ConditionType, Verdict, reason};
-use autoscaler_api::{Mode, Status};
+use autoscaler_api::{Mode, ReplicasReset, Status};
 use autoscaler_core::{Replicas, explain};
 use jiff::{SignedDuration, Timestamp};
 
