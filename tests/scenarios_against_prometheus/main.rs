@@ -151,8 +151,10 @@ fn contexts(metric: &Metric) -> [ProbeContext; 2] {
     })
 }
 
-/// Removes the details that only messages show, because scenarios do not compute them.
+/// Removes the details that scenarios do not compute.
 fn comparable(mut checked: Measured) -> Measured {
+    checked.is_infinite = false;
+    checked.other_pod = None;
     if let Reading::Failed(failure) = &mut checked.reading {
         failure.detail = None;
     }

@@ -193,7 +193,7 @@ async fn r25_target_wakes_after_five_minutes_without_series_unless_that_means_no
         ),
         ("constants", json!({"metrics": [lag, constant]}), 1),
         (
-            "off",
+            "switched-off",
             json!({"metrics": [lag], "timeZone": "UTC", "schedules": always}),
             0,
         ),
