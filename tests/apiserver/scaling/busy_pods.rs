@@ -130,8 +130,7 @@ async fn r34_status_names_the_scrape_target_that_is_down() {
     let env = &workers.env;
     let exporter = autoscaler_testkit::exporter::Exporter::start();
     exporter.set(JOBS, 1.0);
-    let labels = [("namespace", env.namespace.as_str()), ("pod", &workers.pods[0])];
-    env.exporter.remove(&format!("{JOBS}{{pod=\"{}\"}}", workers.pods[0]));
+    let labels = [("namespace", env.namespace.as_str())];
     env.prometheus
         .add_target("busy-down", exporter.address(), &labels)
         .unwrap();
@@ -142,7 +141,7 @@ async fn r34_status_names_the_scrape_target_that_is_down() {
     let _operator = env.operator().await;
     workers.autoscale(100.0, 3600).await;
     let message = env.wait_condition("web", "AbleToSelectPods", "False", "BusyPodsUnknown");
-    assert_mentions(&message.await, &[JOBS, "scrape"]);
+    assert_mentions(&message.await, &[JOBS, "busy-down", "is down"]);
 }
 
 #[tokio::test]

@@ -136,7 +136,7 @@ async fn examples_cooldown_lock_and_leave_survive_an_upgrade_and_a_rollback(
     let previous = PathBuf::from(std::env::var_os("PREVIOUS_OPERATOR").expect("run make test-takeover"));
     let source = previous.ancestors().find(|it| it.join("crds").exists()).unwrap();
     let previous_crd = source.join("crds/metricautoscaler.dev_metricautoscalers.yaml");
-    let mut env = TestEnv::on(own_plane().await, "stored").await;
+    let mut env = TestEnv::on(own_plane().await, &format!("stored-{version}")).await;
     env.watches_profiles = true;
     switch_crd(&env, &previous_crd).await;
     let current = std::mem::replace(&mut env.program, previous.clone());
@@ -175,5 +175,5 @@ async fn examples_cooldown_lock_and_leave_survive_an_upgrade_and_a_rollback(
     case.unblock_leave(2).await;
     case.cluster.wait_left(3).await;
     case.assert_ends_intact(2).await;
-    assert_eq!(case.times(HARD), 1);
+    assert_eq!(case.times(HARD), 1, "{:#?}", case.trace());
 }
