@@ -125,23 +125,14 @@ async fn r34_failing_query_blocks_only_scaling_down() {
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r34_status_names_the_scrape_target_that_is_down() {
-    let workers = Workers::deployment("busy-down", &[1, 0, 0]).await;
+async fn r34_status_names_the_cause_that_a_data_check_has_found() {
+    let workers = Workers::deployment("busy-cause", &[1, 0, 0]).await;
     let env = &workers.env;
-    let exporter = autoscaler_testkit::exporter::Exporter::start();
-    exporter.set(JOBS, 1.0);
-    let labels = [("namespace", env.namespace.as_str())];
-    env.prometheus
-        .add_target("busy-down", exporter.address(), &labels)
-        .unwrap();
-    let up = format!("up{{job=\"busy-down\",namespace=\"{}\"}}", env.namespace);
-    env.prometheus.wait_for(&up, |up| up > 0.5).await;
-    drop(exporter);
-    env.prometheus.wait_for(&up, |up| up < 0.5).await;
+    env.proxy.inject_for(&format!("timestamp({JOBS}"), Fault::status(422));
     let _operator = env.operator().await;
     workers.autoscale(100.0, 3600).await;
     let message = env.wait_condition("web", "AbleToSelectPods", "False", "BusyPodsUnknown");
-    assert_mentions(&message.await, &[JOBS, "busy-down", "is down"]);
+    assert_mentions(&message.await, &["a probe", "422"]);
 }
 
 #[tokio::test]
