@@ -8,7 +8,7 @@
 //! - The time after a fallback that the operator missed.
 
 use autoscaler_core::decision::Basis;
-use autoscaler_core::{Direction, LimitCause, Policy, Reading, Replicas};
+use autoscaler_core::{Direction, LimitCause, Policy, Reading, Replicas, Trail};
 use jiff::SignedDuration;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -108,9 +108,12 @@ fn check(policy: &Policy, evaluation: &Evaluation) -> Result<(), TestCaseError> 
             expected.decision.history.encode(),
         )
     };
-    // An interruption can hide a reverted change or date it later, and so end or prolong a fight (R22).
-    let [waits, expects_wait] = [decision, &expected.decision].map(|it| it.trail.fight.and_then(|fight| fight.delays));
-    if evaluation.missed == Missed::Recovery || waits != expects_wait {
+    // The reference's windows know no fight (R22), which an interruption can also end or prolong.
+    let waits_in_fight = |trail: &Trail| trail.fight.is_some_and(|fight| fight.delays.is_some());
+    if evaluation.missed == Missed::Recovery
+        || waits_in_fight(&decision.trail)
+        || waits_in_fight(&expected.decision.trail)
+    {
         return Ok(());
     }
     prop_assert!(
