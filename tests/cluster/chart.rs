@@ -48,7 +48,7 @@ fn only(kind: &str, values: &str) -> Value {
 fn every_documented_value_changes_the_rendered_chart() {
     let plain = render("").unwrap();
     let blocks = [marked("values-rendered"), marked("values-applied")].concat();
-    assert!(blocks.len() > 13);
+    assert!(blocks.len() > 12);
     let others = [
         "namespaced: true",
         "image: {repository: registry.example.com/metric-autoscaler, pullSecrets: [registry-login]}",

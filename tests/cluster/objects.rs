@@ -28,7 +28,7 @@ impl Installation {
         let (group, version) = match kind.as_str() {
             "deployment" | "replicaset" | "statefulset" => ("apps", "v1"),
             "lease" => ("coordination.k8s.io", "v1"),
-            "metricautoscaler" => ("metricautoscaler.dev", "v1alpha1"),
+            "metricautoscaler" => ("metricautoscaler.dev", "v1beta1"),
             "pod" | "service" => ("", "v1"),
             other => panic!("the API group of {other} is unknown"),
         };

@@ -30,6 +30,7 @@ pub mod conditions;
 pub mod convert;
 mod error;
 pub mod limits;
+mod mode;
 mod omit;
 mod parse;
 pub mod profile;
@@ -40,6 +41,7 @@ mod spec;
 pub mod status;
 
 pub use error::SpecError;
+pub use mode::Mode;
 pub use parse::Parsed;
 pub use profile::{MembershipProfile, MembershipProfileStatus, ProfileSpec};
 pub use quantity::IntOrQuantity;

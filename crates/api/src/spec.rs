@@ -32,6 +32,7 @@ pub use self::schedule::*;
 pub use self::settings::*;
 pub use self::source::*;
 use crate::limits::{MAX_INTERVAL_SECONDS, MAX_METRICS, MAX_SCHEDULES, MAX_TIME};
+use crate::mode::Mode;
 use crate::status::Status;
 
 /// The workload to scale, its replica limits, and the metrics to scale on.

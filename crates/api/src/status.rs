@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::summary::{Summary, without_members, without_repeats};
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
-use crate::spec::Mode;
+use crate::mode::Mode;
 
 /// The maximum length of `summary` in characters.
 pub const MAX_SUMMARY: usize = 1024;

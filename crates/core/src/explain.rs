@@ -21,13 +21,13 @@ use crate::history::Contention;
 use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, TargetKind};
 
 pub use busy_pods::{busy_pods_removed, pod_delay};
-pub use causes::cause;
+pub use causes::{cause, why_unusable};
 pub use limits::{cap, limit};
 pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading_in, reading_of, target, targets, unusable_metrics,
 };
 pub use planned::{forecast, next_schedule, schedule, scheduled};
-pub use readings::{reading, why_failed, why_unusable};
+pub use readings::{reading, why_failed};
 pub use sleep::last_replica;
 
 /// Explains a decision in one sentence: the action, the limit that decides it, and the metric that drives it.

@@ -74,6 +74,7 @@ pub mod removal;
 pub mod replicas;
 mod rollout;
 pub mod schedule;
+mod standing;
 mod startup;
 
 pub use backoff::Backoff;
@@ -82,7 +83,7 @@ pub use decision::{Decision, Fight, Limit, LimitCause, MetricStep, Trail};
 pub use finding::{Cause, FAULT_DELAY, Finding, RangeAdvice};
 pub use history::{Change, ChangeCause, Continuity, History, Stored};
 pub use measured::Measured;
-pub use observation::{Observation, Standing};
+pub use observation::Observation;
 pub use policy::{
     Bounds, Cooldown, Fallback, MetricPolicy, Policy, PolicyError, RatePolicy, RateUnit, ScalingRules, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
@@ -91,4 +92,5 @@ pub use quantity::Quantity;
 pub use reading::{Evidence, Failure, FailureClass, Reading};
 pub use replicas::{Direction, Replicas, Seconds};
 pub use rollout::Rollout;
+pub use standing::Standing;
 pub use startup::Startup;

@@ -6,7 +6,7 @@ use crate::cap::Cap;
 use crate::per_pod::Pod;
 use crate::removal::RemovalInput;
 use crate::schedule::{Scheduled, Schedules};
-use crate::{History, Measured, Replicas, Rollout, Seconds, Startup};
+use crate::{History, Measured, Replicas, Rollout, Seconds, Standing, Startup};
 
 /// Everything that a decision reads, apart from the policy and the history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -43,16 +43,6 @@ pub struct Observation {
     pub has_invalid_pause: bool,
     /// Whether the decision will be applied or only reported.
     pub standing: Standing,
-}
-
-/// Whether a decision is applied or only reported. This affects how it is recorded in the history (R14).
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Standing {
-    /// The decision is applied: the mode is `Active`, and there is no conflicting writer.
-    #[default]
-    Acts,
-    /// The decision is only reported, as in the mode `DryRun`.
-    Reports,
 }
 
 impl Observation {

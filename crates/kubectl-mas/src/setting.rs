@@ -5,12 +5,12 @@ use std::str::FromStr;
 
 use anyhow::{Context, Error, Result, bail, ensure};
 use autoscaler_core::queue::QueuePart;
-use json_patch::jsonptr::Pointer;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::convert::clean;
 use crate::documents::Document;
+use crate::text::steps;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Setting {
@@ -141,12 +141,6 @@ pub(crate) fn field(pointer: &str) -> String {
     };
     let path: String = steps(pointer).into_iter().map(step).collect();
     path.trim_start_matches('.').to_owned()
-}
-
-/// Returns the field names and indices of a JSON pointer.
-pub(crate) fn steps(pointer: &str) -> Vec<String> {
-    let tokens = Pointer::parse(pointer).into_iter().flat_map(Pointer::tokens);
-    tokens.map(|token| token.decoded().into_owned()).collect()
 }
 
 /// Converts a field path to a JSON pointer.

@@ -1,5 +1,6 @@
 //! Formats text and numbers for terminals, YAML comments and shell commands.
 
+use json_patch::jsonptr::Pointer;
 use url::{Position, Url};
 
 /// Replaces each sequence of whitespace and control characters with one space. Such characters could end a YAML comment
@@ -89,6 +90,12 @@ pub(crate) fn split_url(url: &str) -> Option<(String, String)> {
     let url = Url::parse(url).ok().filter(Url::has_host)?;
     let host = &url[Position::BeforeHost..Position::AfterPort];
     Some((host.to_owned(), url.path().trim_matches('/').to_owned()))
+}
+
+/// Returns the field names and indices of a JSON pointer.
+pub(crate) fn steps(pointer: &str) -> Vec<String> {
+    let tokens = Pointer::parse(pointer).into_iter().flat_map(Pointer::tokens);
+    tokens.map(|token| token.decoded().into_owned()).collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-apiVersion: metricautoscaler.dev/v1alpha1
+apiVersion: metricautoscaler.dev/v1beta1
 kind: MetricAutoscaler
 metadata: {name: NAME, namespace: NAMESPACE}
 spec:

@@ -1,9 +1,8 @@
-//! The target, the mode, and the smaller settings of an autoscaler.
+//! The target and the smaller settings of an autoscaler.
 
 #![expect(clippy::struct_field_names, reason = "the field names are part of the API")]
 
 use kube::KubeSchema;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{MAX_API_VERSION, MAX_DAY_SECONDS, MAX_KIND, MAX_OBJECT_NAME};
@@ -63,18 +62,6 @@ impl ScaleTargetRef {
 /// Splits an `apiVersion` into the API group (empty for the core group) and the version.
 pub fn split_api_version(api_version: &str) -> (&str, &str) {
     api_version.split_once('/').unwrap_or(("", api_version))
-}
-
-/// What the operator does with its decisions.
-#[derive(JsonSchema, Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum Mode {
-    /// The operator scales the target.
-    #[default]
-    Active,
-    /// The operator reports the desired replicas, but never writes to the target.
-    DryRun,
-    /// The operator reads no metrics and makes no decisions.
-    Paused,
 }
 
 /// How long to wait after each change of the replica count. The limits in spec.behavior apply as well.

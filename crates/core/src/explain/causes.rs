@@ -2,10 +2,10 @@
 
 use jiff::SignedDuration;
 
-use super::readings::why_failed;
+use super::readings::{reading, why_failed};
 use super::{decimal, span, time};
 use crate::decision::Rescale;
-use crate::{Cause, Finding, Replicas};
+use crate::{Cause, Finding, Measured, Reading, Replicas};
 
 /// The maximum length of a selector in a message. A selector can be as long as a query, and the message must fit into
 /// the status.
@@ -29,6 +29,15 @@ pub(super) fn finding(finding: &Finding) -> String {
         return format!("{stay}, because {cause}");
     }
     format!("a scale-down stops at {floor}, because a pod without data counts as fully loaded: {cause}")
+}
+
+/// Says why a result is not Fresh. The cause that a data check has found is more specific than the reading.
+pub fn why_unusable(measured: &Measured) -> String {
+    let is_explained = measured.reading.is_warned() || matches!(measured.reading, Reading::Stale { .. });
+    match measured.loss() {
+        Some(loss) if !is_explained => cause(loss),
+        Some(_) | None => reading(&measured.reading),
+    }
 }
 
 /// Returns the message of a cause.
@@ -213,7 +222,7 @@ pub fn cause(cause: &Cause) -> String {
         Cause::CannotWake { reason, .. } => format!(
             "its query could not wake the target, because {reason} (if it does show work without the target's pods, set dataChecks: Disabled)"
         ),
-        Cause::UnusableQueuePart(part, reading) => format!("{}: {}", part.name(), super::readings::reading(reading)),
+        Cause::UnusableQueuePart(part, unusable) => format!("{}: {}", part.name(), reading(unusable)),
         Cause::SeriesEnded => "the query had series earlier: check their exporter, or set whenMissing: Zero if an \
             empty result means no load"
             .to_owned(),

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 
-use super::{cause, span, time};
-use crate::{Failure, Measured, Reading};
+use super::{span, time};
+use crate::{Failure, Reading};
 
 /// Describes a reading, without comparing it with the metric's target value.
 pub fn reading(reading: &Reading) -> String {
@@ -28,15 +28,6 @@ pub fn why_failed(failure: &Failure) -> String {
     match failure.status {
         Some(status) => format!("{why} (HTTP {status})"),
         None => why.to_owned(),
-    }
-}
-
-/// Says why a result is not Fresh. The cause that a data check has found is more specific than the reading.
-pub fn why_unusable(measured: &Measured) -> String {
-    let is_explained = measured.reading.is_warned() || matches!(measured.reading, Reading::Stale { .. });
-    match measured.loss() {
-        Some(loss) if !is_explained => cause(loss),
-        Some(_) | None => reading(&measured.reading),
     }
 }
 

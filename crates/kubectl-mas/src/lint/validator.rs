@@ -10,7 +10,8 @@ use regex_lite::Regex;
 use serde_json::{Map, Value};
 
 use super::finding::{Mistake, Rule};
-use crate::setting::{pointer, steps};
+use crate::setting::pointer;
+use crate::text::steps;
 use crate::workload::amount;
 
 /// The validator. It keeps the compiled rules and patterns.

@@ -7,7 +7,7 @@ use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_saphyr::Spanned;
 
-use crate::setting::steps;
+use crate::text::steps;
 
 /// The fields of a map or the items of a list, each with its line, counted from one.
 #[derive(Debug, Default)]
