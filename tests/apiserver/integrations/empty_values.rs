@@ -71,7 +71,7 @@ async fn argo_cd_syncs_an_autoscaler_with_empty_values() {
         let env = &application.env;
         env.wait_replicas("Deployment", "web", 1).await;
         let _operator = env.operator().await;
-        let versions = ["v1alpha1", "v1alpha1", "v1beta1", "v1beta1", "v1beta1"];
+        let versions = ["v1alpha1", "v1alpha1", "v1alpha1", "v1beta1", "v1beta1"];
         for ((fields, replicas), version) in RELEASES.into_iter().zip(versions) {
             application.write("autoscaler.yaml", &autoscaler(env, version, fields));
             application.wait_healthy(&application.push("true").await).await;
