@@ -11,7 +11,12 @@ use super::{Installer, User, autoscaler, metric, run};
 use crate::install::manifests::guard::wait_lowerable;
 use crate::test_env::{DEADLINE, TestEnv};
 
-const POLICIES: &str = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name";
+/// Counts the admission policies and their bindings. Kubernetes 1.30 shows an empty list as one item `<unknown>`.
+async fn count_policies(plane: &autoscaler_testkit::plane::ControlPlane) -> usize {
+    let command = "kubectl get validatingadmissionpolicies,validatingadmissionpolicybindings -o name";
+    let names = run(plane, command).await;
+    names.lines().filter(|name| !name.ends_with("<unknown>")).count()
+}
 
 #[rstest]
 #[ignore = "slow: make test-extended"]
@@ -60,13 +65,13 @@ async fn uninstall(env: &TestEnv, installer: Installer) {
         run(plane, additions).await;
         run(plane, &marked("uninstall-kubectl")[0]).await;
         // Users can still write autoscalers, so the policies stay.
-        assert_eq!(run(plane, POLICIES).await.lines().count(), 8);
+        assert_eq!(count_policies(plane).await, 8);
         run(plane, &marked("uninstall-all")[0]).await;
     } else {
         run(plane, &marked("uninstall-helm")[0]).await;
         run(plane, &marked("uninstall-crds")[0]).await;
     }
-    assert_eq!(run(plane, POLICIES).await, "");
+    assert_eq!(count_policies(plane).await, 0);
 }
 
 /// Installs and upgrades an operator as the admin of the namespace `default`, whose users then need no grant.
@@ -96,7 +101,7 @@ async fn install_in_one_namespace(env: &TestEnv, installer: Installer) {
         ),
     };
     run(plane, &script).await;
-    assert_eq!(run(plane, POLICIES).await, "");
+    assert_eq!(count_policies(plane).await, 0);
     let object = autoscaler(env, "web", json!({"metrics": [metric("load", "up")]}));
     eventually("the query is admitted", DEADLINE, || ann.create(&object)).await;
 }
