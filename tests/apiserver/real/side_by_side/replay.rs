@@ -52,6 +52,7 @@ impl<'a> Replay<'a> {
         let decision = decide(self.policy, &observation, &self.history, evaluation.at);
         assert!(!decision.needs_probe, "the readings of a replay are probed");
         self.history = decision.history;
+        self.rule_out_a_fight();
         if let Some(at) = evaluation.changed {
             let change = Change {
                 from: Replicas::new(evaluation.spec),
@@ -62,6 +63,20 @@ impl<'a> Replay<'a> {
             self.history.record_change(change, self.policy);
         }
         decision.desired.get()
+    }
+
+    /// Keeps the manual changes of a case from adding up to a fight (R22), which would replace the decision that is to
+    /// be compared. An activation differs from a foreign change only in that.
+    fn rule_out_a_fight(&mut self) {
+        for change in std::mem::take(&mut self.history.changes).as_slice() {
+            let cause = match change.cause {
+                ChangeCause::Ours => ChangeCause::Ours,
+                ChangeCause::Foreign | ChangeCause::Activation => ChangeCause::Activation,
+            };
+            self.history
+                .changes
+                .record(Change { cause, ..*change }, SignedDuration::MAX);
+        }
     }
 
     fn readings(&self, evaluation: &Evaluation) -> Vec<Measured> {
