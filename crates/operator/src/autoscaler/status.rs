@@ -1,14 +1,13 @@
 //! Tracks the status that the API server holds for an autoscaler, pending status writes, and their backoff.
 
-use std::io::Read;
 use std::time::Duration;
 
 use autoscaler_api::Status;
 use autoscaler_core::Backoff;
-use flate2::Compression;
-use flate2::bufread::{DeflateDecoder, DeflateEncoder};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use miniz_oxide::deflate::compress_to_vec;
+use miniz_oxide::inflate::decompress_to_vec;
 
 use super::outdated_crd::OutdatedCrd;
 use crate::clock::BootTime;
@@ -59,22 +58,14 @@ struct PackedStatus(Box<[u8]>);
 impl PackedStatus {
     fn new(status: &Status) -> Self {
         let json = serde_json::to_vec(status).expect("a status can be serialized");
-        let bytes = read_all(DeflateEncoder::new(json.as_slice(), Compression::default()));
         // Copy the bytes, because shrinking their buffer would fragment the heap.
-        Self(bytes.as_slice().into())
+        Self(compress_to_vec(&json, 6).as_slice().into())
     }
 
     fn unpack(&self) -> Status {
-        serde_json::from_slice(&read_all(DeflateDecoder::new(&*self.0))).expect("a serialized status can be parsed")
+        let json = decompress_to_vec(&self.0).expect("a compressed status can be decompressed");
+        serde_json::from_slice(&json).expect("a serialized status can be parsed")
     }
-}
-
-fn read_all(mut codec: impl Read) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(4_096);
-    codec
-        .read_to_end(&mut bytes)
-        .expect("the codec reads valid data from memory");
-    bytes
 }
 
 /// The type, status and reason of each condition. They are lines of one string to save memory, because thousands of

@@ -34,9 +34,23 @@ pub(crate) fn is_worth_writing(stored: &Status, next: &Status, old: Timestamp) -
 
 /// Returns the status without the fields whose change alone is not worth a write. Every other field triggers one.
 fn significant_fields(status: &Status) -> Status {
+    let mut status = status.clone();
+    for condition in &mut status.conditions {
+        // `any_problem_reworded` compares the messages.
+        condition.message.clear();
+        condition.last_transition_time = Time(Timestamp::UNIX_EPOCH);
+    }
+    for metric in &mut status.current_metrics {
+        // These trigger a write only if the stored status is old.
+        (metric.value, metric.proposal, metric.reason) = (None, None, None);
+        (metric.prediction, metric.prediction_error) = (None, None);
+        // Keep `since` for a Fresh metric, where it is the time at which some pods began to lack data. The next leader
+        // needs that time (R2).
+        if metric.reading != ReadingClass::Fresh.as_str() {
+            metric.since = None;
+        }
+    }
     Status {
-        conditions: status.conditions.iter().map(significant_condition_fields).collect(),
-        current_metrics: status.current_metrics.iter().map(significant_metric_fields).collect(),
         operation: status.operation.as_ref().map(significant_operation_fields),
         // A cap's value triggers a write only if the stored status is old.
         replica_cap: status.replica_cap.and(Some(0)),
@@ -48,7 +62,7 @@ fn significant_fields(status: &Status) -> Status {
         operator_lease: None,
         rebalance: None,
         replicas_reset: None,
-        ..status.clone()
+        ..status
     }
 }
 
@@ -73,56 +87,6 @@ fn has_operation_moved(stored: &Status, next: &Status) -> bool {
     };
     let doing = |operation: &OperationStatus| operation.doing.clone().unwrap_or_default();
     stored.record != next.record || is_reworded(&doing(stored), &doing(next))
-}
-
-/// Returns the condition without its time and message. `any_problem_reworded` compares the messages.
-fn significant_condition_fields(condition: &Condition) -> Condition {
-    let Condition {
-        last_transition_time: _,
-        message: _,
-        observed_generation,
-        reason,
-        status,
-        type_,
-    } = condition;
-    Condition {
-        last_transition_time: Time(Timestamp::UNIX_EPOCH),
-        message: String::new(),
-        observed_generation: *observed_generation,
-        reason: reason.clone(),
-        status: status.clone(),
-        type_: type_.clone(),
-    }
-}
-
-/// Returns the metric without its values, proposal and reason, which trigger a write only if the stored status is old.
-fn significant_metric_fields(metric: &MetricStatus) -> MetricStatus {
-    let MetricStatus {
-        name,
-        prediction: _,
-        prediction_error: _,
-        proposal: _,
-        reading,
-        reason: _,
-        since,
-        target,
-        target_type,
-        value: _,
-    } = metric;
-    MetricStatus {
-        name: name.clone(),
-        prediction: None,
-        prediction_error: None,
-        proposal: None,
-        reading: reading.clone(),
-        reason: None,
-        // Keep `since` for a Fresh metric, where it is the time at which some pods began to lack data. The next leader
-        // needs that time (R2).
-        since: since.clone().filter(|_| reading == ReadingClass::Fresh.as_str()),
-        target: target.clone(),
-        target_type: target_type.clone(),
-        value: None,
-    }
 }
 
 fn any_value_moved(stored: &[MetricStatus], next: &[MetricStatus]) -> bool {
