@@ -172,10 +172,9 @@ async fn eight_metrics_are_accepted_and_nine_are_not() {
 #[tokio::test]
 async fn duplicate_metric_names_are_rejected() {
     let twice = json!([metric("rate"), metric("rate")]);
-    assert_eq!(
-        rejected("metrics", twice).await,
-        ["spec.metrics: Invalid value: each name must be unique in the list"]
-    );
+    // Older API servers quote the field's type before the message.
+    let expected = "spec.metrics: Invalid value: ... each name must be unique";
+    assert_one_error(&rejected("metrics", twice).await, expected);
 }
 
 #[tokio::test]
