@@ -1161,8 +1161,194 @@ spec:
                 - members
                 type: object
               moveClients:
-                description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if clients remain. Default: no such step."
+                description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and goes on for as long as the member's connections fall. If clients remain then, the leave is aborted. Default: no such step."
                 properties:
+                  backlog:
+                    description: "The counters of the messages that wait on the member. While their number grows, no leave begins, and the next step is not sent. Default: none."
+                    properties:
+                      added:
+                        description: The query for the number of messages that the member has queued since its start.
+                        properties:
+                          expr:
+                            description: |-
+                              The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
+
+                              Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          http:
+                            description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
+                            properties:
+                              body:
+                                description: "A template for the JSON body. Default: none."
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              method:
+                                description: The HTTP method. Default GET.
+                                enum:
+                                - GET
+                                - POST
+                                - PUT
+                                - DELETE
+                                type: string
+                              path:
+                                description: A template for the URL path, without the query string.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              query:
+                                description: The URL query parameters. They are sent in this order.
+                                items:
+                                  properties:
+                                    name:
+                                      description: >-
+                                        A template for the parameter's name. If `value` is not set, the name is sent
+                                        without '='.
+                                      maxLength: 1024
+                                      minLength: 1
+                                      type: string
+                                    value:
+                                      description: "A template for the parameter's value. Default: none."
+                                      maxLength: 1024
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 16
+                                type: array
+                                nullable: true
+                            required:
+                            - path
+                            type: object
+                            nullable: true
+                          of:
+                            description: |-
+                              Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
+
+                              Leaving: the member that leaves.
+
+                              EachSurvivor: every other member.
+
+                              EachMember: every member.
+                            enum:
+                            - Leaving
+                            - EachSurvivor
+                            - EachMember
+                            type: string
+                          promql:
+                            description: >-
+                              A template for a PromQL query that returns one number. The expression reads the
+                              number from the variable `value`. This field is allowed only in gates and
+                              progress.
+                            maxLength: 4096
+                            minLength: 1
+                            type: string
+                        required:
+                        - expr
+                        type: object
+                        x-kubernetes-validations:
+                        - message: set either http or promql, not both
+                          rule: "!has(self.http) || !has(self.promql)"
+                        - message: "a promql query goes to Prometheus, not to members: remove `of`"
+                          rule: "!has(self.of) || !has(self.promql)"
+                      removed:
+                        description: "The queries for the numbers of those messages that it has delivered or discarded: 1 to 8."
+                        items:
+                          properties:
+                            expr:
+                              description: |-
+                                The CEL expression that evaluates the response. docs/reference/profiles.md has its grammar.
+
+                                Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
+                              maxLength: 512
+                              minLength: 1
+                              type: string
+                            http:
+                              description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
+                              properties:
+                                body:
+                                  description: "A template for the JSON body. Default: none."
+                                  maxLength: 1024
+                                  minLength: 1
+                                  type: string
+                                method:
+                                  description: The HTTP method. Default GET.
+                                  enum:
+                                  - GET
+                                  - POST
+                                  - PUT
+                                  - DELETE
+                                  type: string
+                                path:
+                                  description: A template for the URL path, without the query string.
+                                  maxLength: 1024
+                                  minLength: 1
+                                  type: string
+                                query:
+                                  description: The URL query parameters. They are sent in this order.
+                                  items:
+                                    properties:
+                                      name:
+                                        description: >-
+                                          A template for the parameter's name. If `value` is not set, the name is sent
+                                          without '='.
+                                        maxLength: 1024
+                                        minLength: 1
+                                        type: string
+                                      value:
+                                        description: "A template for the parameter's value. Default: none."
+                                        maxLength: 1024
+                                        type: string
+                                    required:
+                                    - name
+                                    type: object
+                                  maxItems: 16
+                                  type: array
+                                  nullable: true
+                              required:
+                              - path
+                              type: object
+                              nullable: true
+                            of:
+                              description: |-
+                                Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
+
+                                Leaving: the member that leaves.
+
+                                EachSurvivor: every other member.
+
+                                EachMember: every member.
+                              enum:
+                              - Leaving
+                              - EachSurvivor
+                              - EachMember
+                              type: string
+                            promql:
+                              description: >-
+                                A template for a PromQL query that returns one number. The expression reads the
+                                number from the variable `value`. This field is allowed only in gates and
+                                progress.
+                              maxLength: 4096
+                              minLength: 1
+                              type: string
+                          required:
+                          - expr
+                          type: object
+                          x-kubernetes-validations:
+                          - message: set either http or promql, not both
+                            rule: "!has(self.http) || !has(self.promql)"
+                          - message: "a promql query goes to Prometheus, not to members: remove `of`"
+                            rule: "!has(self.of) || !has(self.promql)"
+                        maxItems: 8
+                        minItems: 1
+                        type: array
+                    required:
+                    - added
+                    - removed
+                    type: object
+                    nullable: true
                   before:
                     description: >-
                       Name of the drain step that follows. An earlier step must make the member
@@ -1176,7 +1362,7 @@ spec:
                     minimum: 1
                     type: integer
                   failingProbes:
-                    description: "The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves the step out if the container would restart during it. Default: none."
+                    description: "The probes that fail while the member refuses new clients. No leave begins unless the readiness probe is one of them, and the liveness probe is not. Default: none, so the probes are not checked."
                     properties:
                       paths:
                         description: "The whole paths of failing HTTP requests, in httpGet or in a URL of an exec command. Default: none."
@@ -1554,6 +1740,30 @@ spec:
                 - clients
                 - connections
                 - disconnect
+                type: object
+                nullable: true
+              recognize:
+                description: "The StatefulSets that run this application. The operator does not scale them down if their autoscaler has no spec.membership, unless a preStop hook leaves the cluster. Default: none."
+                properties:
+                  images:
+                    description: |-
+                      The names of the application's images, without registry, path and tag: 1 to 16.
+
+                      Example: `[vernemq]`
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                  onlyWithClaims:
+                    description: >-
+                      Whether only a StatefulSet with volumeClaimTemplates counts, because members
+                      without them hold no data. Default false.
+                    type: boolean
+                required:
+                - images
                 type: object
                 nullable: true
               sizes:

@@ -167,7 +167,7 @@ spec:
     - alert: MetricAutoscalerOperationStuck
       expr: >-
         max by (namespace, name)
-        (metric_autoscaler_condition{type="MembershipStable", reason=~"TakingBack|StepStalled|InDoubt|NotProven|LeaverServesAlone|NobodyAffirms|LeaverLingers|LeftAndStays|NodeNotLost|JoinStalled|StaleClaim|TargetReplaced|OperationUnreadable|ShrinkHeld|QuorumAtRisk"})
+        (metric_autoscaler_condition{type=~"MembershipStable|ScalingLimited", reason=~"TakingBack|StepStalled|InDoubt|NotProven|LeaverServesAlone|NobodyAffirms|LeaverLingers|LeftAndStays|NodeNotLost|JoinStalled|StaleClaim|TargetReplaced|OperationUnreadable|ShrinkHeld|QuorumAtRisk"})
         == 1
       for: 10m
       labels: {severity: warning}

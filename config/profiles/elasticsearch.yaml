@@ -7,6 +7,9 @@ kind: MembershipProfile
 metadata:
   name: elasticsearch
 spec:
+  recognize:
+    images: [elasticsearch, elasticsearch-oss, opensearch]
+    onlyWithClaims: true
   member:
     name: $(pod)
     port: 9200

@@ -8,6 +8,9 @@ kind: MembershipProfile
 metadata:
   name: etcd
 spec:
+  recognize:
+    images: [etcd]
+    onlyWithClaims: true
   member:
     name: $(pod)
     port: 2379

@@ -28,6 +28,9 @@ kind: MembershipProfile
 metadata:
   name: rabbitmq
 spec:
+  recognize:
+    images: [rabbitmq]
+    onlyWithClaims: true
   member:
     name: rabbit@$(pod).$(service).$(namespace).svc.$(domain)
     port: 15680

@@ -12,6 +12,8 @@ kind: MembershipProfile
 metadata:
   name: vernemq
 spec:
+  recognize:
+    images: [vernemq, docker-vernemq]
   member:
     name: VerneMQ@$(pod).$(service).$(namespace).svc.$(domain)
     port: 8888
@@ -122,6 +124,19 @@ spec:
       paths: [/health, /health/listeners, /health/listeners_full_cluster]
       ports: [mqtt, mqtts, ws, wss, "1883", "8883"]
       safePath: /health/ping
+    # `hard` moves an offline session's subscription before its queue, and drops the messages that arrive in between
+    # (vmq_reg.erl). These counters come from the broker itself, because a scrape would be too old for the commit.
+    backlog:
+      added:
+        http: {path: /status.json}
+        expr: json.filter(node, member.name in node)[0][member.name].queue_in
+      removed:
+      - http: {path: /status.json}
+        expr: json.filter(node, member.name in node)[0][member.name].queue_out
+      - http: {path: /status.json}
+        expr: json.filter(node, member.name in node)[0][member.name].queue_drop
+      - http: {path: /status.json}
+        expr: json.filter(node, member.name in node)[0][member.name].queue_unhandled
   drained:
     expr: "!(leaving.name in members)"
   progress:

@@ -13,5 +13,8 @@ pub const RETRY: &str = "metricautoscaler.dev/retry";
 /// is a comma-separated list of member names (M10).
 pub const FORGET: &str = "metricautoscaler.dev/forget";
 
+/// The annotation that lists the [gates](crate::gates) whose risk the user accepts (M25).
+pub const IGNORE_GATES: &str = "metricautoscaler.dev/ignore-gates";
+
 /// The finalizer that an autoscaler has while a membership operation is in progress (M13).
 pub const FINALIZER: &str = "metricautoscaler.dev/operation";

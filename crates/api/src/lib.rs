@@ -29,6 +29,7 @@ pub mod annotations;
 pub mod conditions;
 pub mod convert;
 mod error;
+pub mod gates;
 pub mod limits;
 mod mode;
 mod omit;

@@ -11,6 +11,7 @@ pub mod question;
 mod rebalance;
 pub mod status;
 pub mod times;
+mod workload;
 
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -18,9 +19,10 @@ use serde::{Deserialize, Serialize};
 
 pub use act::{Act, ForEach, ProfileStep, Recipient, StepUndo};
 pub use question::{Asked, HttpMethod, HttpRequest, QueryPart, Question};
-pub use rebalance::{FailingProbes, ListQuery, MoveClients, RebalanceRequests};
+pub use rebalance::{Backlog, FailingProbes, ListQuery, MoveClients, RebalanceRequests};
 pub use status::{MembershipProfileStatus, accepted};
 pub use times::{AllowedSizes, ProfileTimes, QuorumRule, SizeRule};
+pub use workload::{Recognize, Workload};
 
 use crate::limits::{MAX_CREDENTIAL_NAME, MAX_HEADER_NAME, MAX_METRIC_NAME, MAX_STEPS, MAX_TEMPLATE};
 
@@ -118,9 +120,13 @@ pub struct ProfileSpec {
     pub rebalance: Option<RebalanceRequests>,
 
     /// Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests
-    /// of `rebalance`, and ends after half of times.totalSeconds at the latest. The leave then goes on, even if
-    /// clients remain. Default: no such step.
+    /// of `rebalance`, and goes on for as long as the member's connections fall. If clients remain then, the leave is
+    /// aborted. Default: no such step.
     pub move_clients: Option<MoveClients>,
+
+    /// The StatefulSets that run this application. The operator does not scale them down if their autoscaler has no
+    /// spec.membership, unless a preStop hook leaves the cluster. Default: none.
+    pub recognize: Option<Recognize>,
 }
 
 /// The name of a member, and how the operator reaches it.

@@ -14,7 +14,7 @@
 //! 9. **Spare** busy pods (R34).
 //! 10. **Finish** the decision: keep the findings that explain it, and wait in a **fight** with another writer (R22).
 //!
-//! The precedence is: paused > fight > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica
+//! The precedence is: paused > fight > members > bounds > busy pods > locks > cooldown > rate limit > window (R12). A replica
 //! count outside the bounds is corrected first. Every later step returns a count between the corrected count (`base`)
 //! and the recommendation, and overrides the steps before it.
 

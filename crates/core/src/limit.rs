@@ -68,6 +68,11 @@ pub enum LimitCause {
     },
     /// The user has asked for a pause, but its end is not a time (R38).
     InvalidPause,
+    /// Removing a pod would lose data, because the spec has no `membership` (M25).
+    MissingMembership {
+        /// The name of the profile for the target's application.
+        profile: String,
+    },
     /// A gap in the data of a metric that cannot be probed (R2).
     DataGap {
         /// The metric's name.

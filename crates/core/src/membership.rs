@@ -21,13 +21,13 @@ pub mod world;
 
 use jiff::Timestamp;
 
-pub use back_off::{Aborts, Retry};
+pub use back_off::Aborts;
 pub use codec::DecodeOperationError;
 pub use left_behind::Outliving;
 pub use operation::{AbortCause, Attempt, Ended, Join, Leave, Member, Operation, Plan, Reply, Work};
 pub use plan::{Idle, adopt, begin, undrained};
 pub use profile::{DrainStep, Profile, Quorum, Sizes, Times, Undo};
-pub use world::{Fact, Gate, GateTime, Listed, PodState, Stop, SubjectState, TargetState, View, Wish, World};
+pub use world::{Clients, Fact, Gate, GateTime, Listed, PodState, Stop, SubjectState, TargetState, View, Wish, World};
 
 use crate::{Replicas, Seconds};
 
@@ -110,6 +110,8 @@ pub enum Wait {
     StaleClaim,
     /// Waiting for the named drain step to finish.
     Step(String),
+    /// Waiting for the caller to move the member's clients, a few after each check (M24).
+    Move,
     /// Waiting for the named drain step, which has stalled and can no longer be aborted.
     Stalled(String),
     /// Waiting to learn whether an irreversible step has taken effect (M1).

@@ -21,8 +21,10 @@ pub struct Observation {
     pub pods: Option<Vec<Pod>>,
     /// The state of the pods, with `spec.busyPods`. Only a decision to scale down needs it (R34).
     pub busy_pods: Option<RemovalInput>,
-    /// The name of the pod whose member is leaving its cluster, if there is one (M5).
-    pub leaver: Option<String>,
+    /// The member that is leaving its cluster, if there is one (M5).
+    pub leaver: Option<Leaver>,
+    /// The name of the profile that `spec.membership` should have, if removing a pod without it would lose data (M25).
+    pub missing_membership: Option<String>,
     /// The rollout in progress, if any. It blocks scaling down (R18).
     pub rollout: Option<Rollout>,
     /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
@@ -43,6 +45,15 @@ pub struct Observation {
     pub has_invalid_pause: bool,
     /// Whether the decision will be applied or only reported.
     pub standing: Standing,
+}
+
+/// A member that is leaving its cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Leaver {
+    /// The name of its pod.
+    pub pod: String,
+    /// The replica count when the leave has ended. It includes this pod if the leave is being aborted.
+    pub remaining: Replicas,
 }
 
 impl Observation {

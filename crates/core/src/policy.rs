@@ -244,6 +244,11 @@ pub enum Source {
 }
 
 impl Target {
+    /// Returns whether the metric is CPU, memory or another resource of the pods.
+    pub const fn is_of_resource(self) -> bool {
+        matches!(self.source, Source::Resource | Source::Memory)
+    }
+
     /// Creates a target value for the named metric. Fails if `amount` is not positive.
     pub fn new(metric: &str, kind: TargetKind, amount: Quantity) -> Result<Self, PolicyError> {
         if amount <= Quantity::ZERO {

@@ -50,6 +50,15 @@ impl Ratio {
         }
     }
 
+    /// Returns the ratio multiplied by `count`.
+    #[must_use]
+    pub(crate) fn times(self, count: Replicas) -> Self {
+        Self {
+            load: self.load.saturating_mul(u128::from(count.get())),
+            goal: self.goal,
+        }
+    }
+
     /// Compares the ratio with 1.
     pub fn cmp_one(self) -> Ordering {
         self.load.cmp(&self.goal)

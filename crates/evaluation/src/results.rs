@@ -81,7 +81,14 @@ impl<'a> Results<'a> {
         if let Some(schedules) = &self.spec.schedules {
             observation.follow_schedules(schedules, history, now);
         }
-        let at_any_pace = || Box::new(decide(&policy.at_any_pace(), observation, history, now));
+        let at_any_pace = || {
+            let mut free = policy.at_any_pace();
+            // The members that remain after a leave would not scale up within the tolerance (M5).
+            if observation.leaver.is_some() {
+                free.scale_up.tolerance = policy.scale_up.tolerance;
+            }
+            Box::new(decide(&free, observation, history, now))
+        };
         Tentative {
             decision: decide(policy, observation, history, now),
             free: self.target.has_member_goal.then(at_any_pace),

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::collections::HashMap;
 
 use anyhow::{Context, Result, ensure};
+use autoscaler_core::explain;
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
@@ -19,6 +20,7 @@ use crate::cluster::Cluster;
 use crate::documents::{self, Document};
 use crate::manifest::{self, HPA, Manifest, SCALED_OBJECT};
 use crate::selection::{Filter, Selection};
+use crate::workload::missing_membership;
 use crate::{CommandOutput, waiting_jobs};
 
 /// The metadata keys of KEDA's Prometheus trigger that can select a tenant.
@@ -67,7 +69,7 @@ pub(crate) async fn run(
             .flat_map(|(file, text)| manifest::parse(file, text, "", &mut Vec::new()))
             .collect();
         converter.filter.resolve_kind(&manifests);
-        converter.warn_of_zero_replicas(&manifests);
+        converter.warn_of_targets(&manifests);
         for (file, text) in &texts {
             if texts.len() > 1 {
                 converter.file = format!("{file}, ");
@@ -76,9 +78,14 @@ pub(crate) async fn run(
         }
     } else {
         let manifests = cluster
-            .manifests(selection.all_namespaces, &[HPA, SCALED_OBJECT], &mut out.warnings)
+            .manifests(
+                selection.all_namespaces,
+                &[HPA, SCALED_OBJECT, "StatefulSet"],
+                &mut out.warnings,
+            )
             .await?;
         converter.filter.resolve_kind(&manifests);
+        converter.warn_of_targets(&manifests);
         let hpas: HashMap<_, _> = manifests
             .iter()
             .filter_map(|it| Some((it.scaled_object()?, &it.object)))
@@ -139,13 +146,14 @@ struct Converter<'a> {
 }
 
 impl Converter<'_> {
-    /// Warns of each target whose manifest has `replicas: 0`. KEDA restarts the pods after such an apply, but a
-    /// `MetricAutoscaler` pauses (R25).
-    fn warn_of_zero_replicas(&mut self, manifests: &[Manifest]) {
+    /// Warns of the targets that a `MetricAutoscaler` treats differently. It pauses after an apply of `replicas: 0`, whereas
+    /// KEDA restarts the pods (R25). And it removes no members of a cluster without `membership` (M25).
+    fn warn_of_targets(&mut self, manifests: &[Manifest]) {
         let is_converted =
             |it: &&Manifest| [HPA, SCALED_OBJECT].contains(&it.kind()) && self.filter.selects(&it.object);
         let at_zero = manifests.iter().filter(|it| it.applied_replicas() == Some(0.0));
         let at_zero: BTreeSet<_> = at_zero.map(Manifest::identity).collect();
+        let workloads: HashMap<_, _> = manifests.iter().map(|it| (it.identity(), &it.object)).collect();
         for autoscaler in manifests.iter().filter(is_converted) {
             let target @ [_, kind, name] = autoscaler.target();
             if at_zero.contains(&target) {
@@ -153,6 +161,13 @@ impl Converter<'_> {
                     "{kind} {name}: {}: before you switch over, remove the field as docs/guide/gitops.md says",
                     manifest::ZERO_REPLICAS
                 ));
+            }
+            if let Some(profile) = workloads
+                .get(&target)
+                .and_then(|it| missing_membership(&autoscaler.object, it))
+            {
+                let why = explain::membership::missing(profile);
+                self.out.warnings.push(format!("{kind} {name}: {why}"));
             }
         }
     }

@@ -197,10 +197,14 @@ impl<'a> Linter<'a> {
                 } else if kind == KIND && mistakes.is_empty() {
                     mistakes.extend(spec::ignored_fields(&autoscaler));
                     mistakes.extend(planning::mistakes(&autoscaler));
-                    mistakes.extend(membership::mistakes(&autoscaler));
                     mistakes.extend(query::limiting_query_mistakes(&autoscaler.spec));
                 }
                 mistakes.extend(queue::mistakes(&autoscaler));
+                mistakes.extend(
+                    self.bases
+                        .target(manifest)
+                        .and_then(|it| membership::mistake(manifest, it)),
+                );
                 self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
                 if let Some(archive) = self.archive
                     && kind == KIND

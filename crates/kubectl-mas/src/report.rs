@@ -24,7 +24,8 @@ const CONDITIONS: [ConditionType; 5] = [
 ];
 
 /// The `ScalingLimited` reasons that need the user's attention at once.
-const LIMITS: [&str; 3] = [
+const LIMITS: [&str; 4] = [
+    reason::SHRINK_HELD,
     reason::TOO_MANY_REPLICAS,
     reason::SCALE_DOWN_BLOCKED_BY_METRIC,
     reason::ZERO_REPLICAS_APPLIED,

@@ -1,7 +1,22 @@
-//! Reads the resource requests and limits in a workload's pod template.
+//! Reads a workload's pod template: its resource requests and limits, and the application that it runs.
 
+use autoscaler_api::annotations::IGNORE_GATES;
+use autoscaler_api::gates::BuiltInGate;
+use autoscaler_api::profile::Workload;
 use autoscaler_core::Quantity;
+use autoscaler_member_client::built_in_for;
 use serde_json::Value;
+
+/// Returns the built-in profile that an autoscaler lacks, if a scale-down of its workload would lose data (M25).
+pub(crate) fn missing_membership(autoscaler: &Value, workload: &Value) -> Option<&'static str> {
+    let ignored = autoscaler["metadata"]["annotations"][IGNORE_GATES].as_str();
+    let is_handled =
+        autoscaler["spec"]["membership"].is_object() || BuiltInGate::Membership.is_ignored(ignored.unwrap_or_default());
+    if is_handled || workload["kind"] != "StatefulSet" {
+        return None;
+    }
+    built_in_for(&Workload::from_spec(&workload["spec"]))
+}
 
 /// Returns whether the workload's pods request a resource for the whole pod, in place of their containers.
 pub(crate) fn has_pod_level_request(workload: &Value, resource: &str) -> bool {

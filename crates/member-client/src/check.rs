@@ -57,6 +57,8 @@ pub struct Found {
     pub drained: Fact,
     /// The value of the profile's `progress`, which changes while a drain advances.
     pub progress: Option<i64>,
+    /// The number of messages that wait on the subject, if the profile has `moveClients.backlog`.
+    pub backlog: Option<i64>,
     /// One message for the user per failed request or unreadable response. The messages contain no response body and no
     /// secret.
     pub trouble: Vec<String>,

@@ -10,13 +10,15 @@ use std::time::Duration;
 use autoscaler_api::SpecError;
 use autoscaler_api::limits::{MAX_ACT_SECONDS, MAX_QUERY, MAX_STEPS, MAX_TEMPLATE};
 use autoscaler_api::profile::{
-    Act, Asked, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileSpec, ProfileStep,
-    Question, StepUndo, SubjectQuestions, TlsRule,
+    Act, Asked, Backlog, CredentialRule, ForEach, GateAt, HttpRequest, MemberAccess, ProfileGate, ProfileSpec,
+    ProfileStep, Question, StepUndo, SubjectQuestions, TlsRule,
 };
 use autoscaler_core::membership::GateTime;
 
 use crate::expression::{Expression, Options};
-use crate::profile::{ActPart, Compiled, CompiledQuestion, GatePart, Parts, Request, Source, StepPart, UndoPart};
+use crate::profile::{
+    ActPart, BacklogPart, Compiled, CompiledQuestion, GatePart, Parts, Request, Source, StepPart, UndoPart,
+};
 use crate::template::{Escaping, Template};
 use crate::tls::is_server_name;
 
@@ -82,6 +84,8 @@ impl Compiler {
         let progress = self.optional(spec.progress.as_ref(), |compiler, ask| {
             compiler.question("spec.progress", ask, Position::fixed(Asked::Leaving).or_prometheus())
         });
+        let backlog = spec.move_clients.as_ref().and_then(|step| step.backlog.as_ref());
+        let backlog = self.optional(backlog, Self::backlog);
         let forget = self.optional(spec.forget.as_ref(), |compiler, act| compiler.act("spec.forget", act));
         let rebalance = self.optional(spec.rebalance.as_ref(), rebalance::requests);
         rebalance::validate_move(self, spec);
@@ -102,8 +106,21 @@ impl Compiler {
             steps: steps?,
             drained: drained?,
             progress: progress?,
+            backlog: backlog?,
             forget: forget?,
             rebalance: rebalance?,
+        })
+    }
+
+    fn backlog(&mut self, backlog: &Backlog) -> Option<BacklogPart> {
+        let position = Position::fixed(Asked::Leaving);
+        let added = self.question("spec.moveClients.backlog.added", &backlog.added, position);
+        let removed = self.each(&backlog.removed, |compiler, at, ask| {
+            compiler.question(&format!("spec.moveClients.backlog.removed[{at}]"), ask, position)
+        });
+        Some(BacklogPart {
+            added: added?,
+            removed: removed?,
         })
     }
 

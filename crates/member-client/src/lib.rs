@@ -32,7 +32,7 @@ pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
 pub use profile::Compiled;
 pub use rebalance::{ClientId, RebalanceMember};
-pub use shipped::{BUILT_IN, built_in};
+pub use shipped::{BUILT_IN, built_in, built_in_for};
 pub use tls::{Tls, TlsError};
 
 use std::time::Duration;

@@ -33,6 +33,7 @@ pub(crate) struct Parts {
     pub(crate) steps: Vec<StepPart>,
     pub(crate) drained: CompiledQuestion,
     pub(crate) progress: Option<CompiledQuestion>,
+    pub(crate) backlog: Option<BacklogPart>,
     pub(crate) forget: Option<ActPart>,
     pub(crate) rebalance: Option<RebalancePart>,
 }
@@ -65,6 +66,12 @@ pub(crate) struct Request {
     pub(crate) path: Template,
     pub(crate) query: Vec<(Template, Option<Template>)>,
     pub(crate) body: Option<Template>,
+}
+
+#[derive(Debug)]
+pub(crate) struct BacklogPart {
+    pub(crate) added: CompiledQuestion,
+    pub(crate) removed: Vec<CompiledQuestion>,
 }
 
 #[derive(Debug)]
@@ -155,6 +162,7 @@ impl Compiled {
     /// Returns the fields that an operation needs, and therefore stores (M9).
     pub fn stored_spec(&self) -> ProfileSpec {
         let mut spec = self.0.spec.clone();
+        spec.recognize = None;
         if spec.move_clients.is_none() {
             spec.rebalance = None;
         }
@@ -166,7 +174,7 @@ impl Compiled {
         &self.0.spec
     }
 
-    /// Returns a hash of the profile's fields, except those that move clients.
+    /// Returns a hash of the profile's fields, except those that move clients or recognize a workload.
     pub fn digest(&self) -> &str {
         &self.0.machine.digest
     }

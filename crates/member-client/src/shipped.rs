@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use autoscaler_api::profile::Workload;
 use serde_json::Value;
 
 use crate::profile::Compiled;
@@ -24,6 +25,14 @@ static COMPILED: LazyLock<[Compiled; 5]> = LazyLock::new(|| {
 pub fn built_in(name: &str) -> Option<Compiled> {
     let at = BUILT_IN.iter().position(|built_in| *built_in == name)?;
     COMPILED.get(at).cloned()
+}
+
+/// Returns the name of the built-in profile without which a scale-down of this workload would lose data (M25).
+pub fn built_in_for(workload: &Workload) -> Option<&'static str> {
+    let profiles = BUILT_IN.into_iter().zip(&*COMPILED);
+    let names = profiles.filter_map(|(name, profile)| profile.spec().is_needed_by(workload).then_some(name));
+    // Elasticsearch and OpenSearch share a profile.
+    names.min_by_key(|name| !workload.images.iter().any(|image| image == name))
 }
 
 fn compiled(file: &str) -> Compiled {

@@ -323,7 +323,7 @@ fn skew_allowed(spec: &Result<CompiledSpec, SpecError>) -> SignedDuration {
 
 fn compile(snapshot: &Snapshot, min_interval: Duration) -> Result<CompiledSpec, SpecError> {
     let spec = snapshot.parsed.as_ref().map_err(Clone::clone)?.whole()?;
-    Ok(CompiledSpec::new(&spec, min_interval)?.with_mistakes(&spec, &snapshot.requests.lint_ignore))
+    Ok(CompiledSpec::new(&spec, min_interval)?.with_mistakes(&snapshot.requests.lint_ignore))
 }
 
 #[cfg(test)]

@@ -33,8 +33,6 @@ pub enum MistakeKind {
     ValueForQueue,
     /// Any other result that does not suit the type of its target.
     UnreachableTarget,
-    /// A metric that the drain of a member raises.
-    AbortsLeave,
 }
 
 impl MistakeKind {
@@ -106,28 +104,6 @@ impl QueryMistake {
             ),
             condition: Some(conditions::QUEUE),
             remedy: Remedy::AverageValue,
-            is_likely: true,
-        })
-    }
-
-    /// Finds the CPU or memory of VerneMQ's brokers, which a leave itself raises (M5). `profile` is the name of the
-    /// membership profile, and `name` that of a resource or of a metric.
-    pub fn aborts_leave(profile: &str, name: &str) -> Option<Self> {
-        let is_usage = has_word(name, &["cpu", "memory"]) || name.starts_with("vernemq_system_");
-        if !profile.contains("vernemq") || !is_usage {
-            return None;
-        }
-        Some(Self {
-            kind: MistakeKind::AbortsLeave,
-            message: format!(
-                "moving clients costs CPU, and a leaving broker keeps its memory, so {name} rises and aborts the leave \
-                 after hundreds of disconnects"
-            ),
-            condition: None,
-            remedy: Remedy::Query {
-                target: Some("set averageValue to the messages per second that one broker can take"),
-                query: r#"sum(rate(vernemq_mqtt_publish_received{namespace="NAMESPACE"}[4m]))"#.to_owned(),
-            },
             is_likely: true,
         })
     }

@@ -4,6 +4,7 @@ use autoscaler_testkit::process::Signal;
 use autoscaler_testkit::recorder::Side;
 use autoscaler_testkit::wait::eventually;
 use kube::api::{EvictParams, PostParams};
+use serde_json::json;
 
 use super::member_cluster::{MemberCluster, TIMEOUT};
 
@@ -13,7 +14,8 @@ const BUDGET: &str = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadat
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn disruption_budget_allows_an_eviction_while_the_leaving_pod_is_still_ready() {
-    let cluster = MemberCluster::new("budget", 3).await;
+    let ping = json!({"httpGet": {"path": "/health/ping", "port": 8888}, "periodSeconds": 1, "failureThreshold": 1});
+    let cluster = MemberCluster::with_options("budget", 3, |it| it.probes = json!({"readinessProbe": ping})).await;
     cluster
         .env
         .create(&BUDGET.replace("NAMESPACE", &cluster.env.namespace))
@@ -22,6 +24,7 @@ async fn disruption_budget_allows_an_eviction_while_the_leaving_pod_is_still_rea
     let log = cluster.kubelet.log();
     let mut commit = log.hold(Side::Before, |call| call.path.contains("--kill_sessions"));
     cluster.autoscale(200.0).await;
+    cluster.ignore_gates("readiness-probe").await;
     commit.reached(TIMEOUT).await.unwrap();
 
     let dry_run = EvictParams {

@@ -32,6 +32,7 @@ impl CrashCase {
         self.autoscale().await;
         let members = self.cluster.env.replicas("StatefulSet", "broker").await;
         let leaver = self.broker(members - 1).unwrap();
+        self.cluster.ignore_gates("clients,volume-claims").await;
         leaver.connect(STUCK_CLIENT).await.unwrap();
         leaver.turn(json!({"stuck": [STUCK_CLIENT]})).await.unwrap();
         self.recommend(to).await;

@@ -105,14 +105,15 @@ async fn failed_leave_is_reported_and_repeated_after_a_container_restart() {
 /// `hard` as a bad request.
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
-async fn m6_scale_down_is_blocked_after_three_aborted_leaves() {
+async fn m6_scale_down_backs_off_after_a_third_aborted_leave() {
     let case = CrashCase::new("refused", 3, 15).await;
     case.set_leave_timeout("soon").await;
     case.autoscale().await;
     case.store_aborts(2).await;
     let operator = case.operator("operator").await;
     case.recommend(2).await;
-    let message = case.cluster.wait_stable("True", reason::SHRINK_HELD).await;
+    case.cluster.wait_summary(&["the last 3 were aborted"]).await;
+    let message = case.cluster.wait_stable("True", reason::BACKING_OFF).await;
     assert_contains(&message, &cause_of(AbortCause::Refused));
     assert_eq!(case.stopped_listeners(3).await, Vec::<String>::new());
     operator.wait_evaluations(3).await;

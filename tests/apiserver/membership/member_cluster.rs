@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use autoscaler_api::MembershipProfile;
+use autoscaler_api::profile::Workload;
 use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
@@ -16,7 +17,7 @@ use kube::api::{Api, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::shared::operator_binary;
-use crate::test_env::TestEnv;
+use crate::test_env::{TestEnv, assert_mentions};
 
 /// The timeout of every wait. It is long because operations follow the profile's times and the machine may be busy.
 pub(super) const TIMEOUT: Duration = Duration::from_mins(15);
@@ -27,6 +28,8 @@ pub(super) struct MemberCluster {
     pub(super) kubelet: Kubelet,
     /// The first ordinal, from `spec.ordinals.start`.
     pub(super) first: u32,
+    /// Whether a scale-down retains the claims.
+    pub(super) keeps_claims: bool,
 }
 
 impl MemberCluster {
@@ -87,7 +90,7 @@ impl MemberCluster {
         .await
     }
 
-    async fn start_in(
+    pub(super) async fn start_in(
         env: TestEnv,
         members: u32,
         when_scaled: &str,
@@ -97,13 +100,19 @@ impl MemberCluster {
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
         let set = set(&options, &kubelet.directory().join("files"));
+        let keeps_claims = Workload::from_spec(&set["spec"]).keeps_claims;
         let set: StatefulSet = serde_json::from_value(set).unwrap();
         let ordinals = set.spec.as_ref().and_then(|spec| spec.ordinals.as_ref());
         let first = ordinals.and_then(|ordinals| ordinals.start).unwrap_or_default();
         let sets: Api<StatefulSet> = Api::namespaced(env.client.clone(), &env.namespace);
         sets.create(&PostParams::default(), &set).await.unwrap();
         let first = u32::try_from(first).unwrap();
-        let cluster = Self { env, kubelet, first };
+        let cluster = Self {
+            env,
+            kubelet,
+            first,
+            keeps_claims,
+        };
         cluster.wait_pods(members).await;
         cluster
     }
@@ -301,6 +310,30 @@ impl MemberCluster {
         ];
         let annotated = self.env.plane.kubectl(&arguments).await.unwrap();
         assert!(annotated.success, "{}", annotated.stderr);
+    }
+
+    /// Sets the gates that the autoscaler ignores.
+    pub(super) async fn ignore_gates(&self, gates: &str) {
+        self.annotate(&format!("metricautoscaler.dev/ignore-gates={gates}"))
+            .await;
+    }
+
+    /// Waits until a gate holds a scale-down, and asserts that the status and a Warning give its remedy and its opt-out.
+    /// Panics as soon as a leave begins, or the replica count is not `replicas`.
+    pub(super) async fn wait_held(&self, replicas: u32, gate: &str, remedy: &str) {
+        let opt_out = format!("add {gate} to the annotation metricautoscaler.dev/ignore-gates");
+        eventually_slowly(&format!("the gate {gate} holds a scale-down"), TIMEOUT, || async {
+            assert_eq!(self.calls("/cluster/leave"), 0, "a leave has begun");
+            assert_eq!(self.env.replicas("StatefulSet", "broker").await, replicas);
+            let Some(warning) = self.env.events("broker", "ShrinkHeld").await.pop() else {
+                return Err(self.describe().await);
+            };
+            assert_eq!(warning.type_.as_deref(), Some("Warning"));
+            assert_mentions(&warning.message.unwrap(), &[remedy, &opt_out]);
+            Ok(())
+        })
+        .await;
+        self.wait_summary(&[remedy, &opt_out]).await;
     }
 
     /// Waits until `status.summary` contains all of `parts`.

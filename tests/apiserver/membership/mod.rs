@@ -10,6 +10,7 @@ mod elasticsearch;
 mod etcd;
 mod expected;
 mod forgotten;
+mod gates;
 mod handover;
 mod installed;
 mod manual;

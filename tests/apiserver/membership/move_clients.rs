@@ -20,6 +20,7 @@ async fn moving(clients: u32) -> (CrashCase, Operator) {
     }
     let operator = case.operator("operator").await;
     case.autoscale().await;
+    case.cluster.ignore_gates("clients").await;
     case.recommend(2).await;
     case.cluster.wait_summary(&["step move; ", " clients remain"]).await;
     (case, operator)

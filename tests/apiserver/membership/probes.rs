@@ -21,6 +21,11 @@ pub(super) fn old_charts() -> Value {
     }})
 }
 
+/// Returns the readiness probe of VerneMQ's chart, which passes during a leave.
+pub(super) fn chart_readiness() -> Value {
+    json!({"readinessProbe": {"httpGet": {"path": "/health/ping", "port": 8888}, "initialDelaySeconds": 90}})
+}
+
 /// Returns the probes of the example.
 pub(super) fn example() -> Value {
     let workload = include_str!("../../../examples/vernemq-publish-rate/workload.yaml");
@@ -60,7 +65,7 @@ async fn start(probes: Value) -> (CrashCase, Operator) {
 
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
-async fn m24_liveness_probe_on_health_raises_a_warning_and_the_leave_ends_without_the_step_move() {
+async fn m25_liveness_probe_on_health_blocks_a_scale_down_until_its_gate_is_ignored() {
     let mut probes = old_charts();
     // This leaves a busy machine time for the other steps.
     probes["livenessProbe"]["failureThreshold"] = json!(20);
@@ -68,12 +73,13 @@ async fn m24_liveness_probe_on_health_raises_a_warning_and_the_leave_ends_withou
     let message = case.cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
     assert_mentions(&message, &["/health/ping", "failureThreshold to 360"]);
     case.cluster.wait_describe(reason::UNSAFE_LIVENESS_PROBE).await;
-
     case.recommend(1).await;
+    case.cluster.wait_held(2, "liveness-probe", "/health/ping").await;
+
+    case.cluster.ignore_gates("liveness-probe").await;
     case.cluster.wait_left(2).await;
     case.assert_ends_intact(1).await;
     assert_eq!(case.cluster.calls("client-id="), 0);
-    assert_eq!(case.cluster.warnings().await, [reason::UNSAFE_LIVENESS_PROBE; 2]);
 }
 
 #[tokio::test]

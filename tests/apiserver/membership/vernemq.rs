@@ -3,11 +3,15 @@
 mod crowd;
 mod cycles;
 mod devices;
+mod gates;
 mod leaver;
+mod offline;
 mod paho;
+mod price;
 mod refill;
 mod returning;
 mod story;
+mod survivors;
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -26,6 +30,7 @@ use serde_json::{Value, json};
 
 use super::api_key::KEY;
 use super::member_cluster::{MemberCluster, TIMEOUT};
+use crate::test_env::TestEnv;
 
 /// Each broker has this many offline sessions, each with ten messages.
 const SESSIONS: u32 = 100;
@@ -41,6 +46,10 @@ enum Pods {
     /// The same without that delay at their first start.
     WithExampleProbes,
     WithOldLivenessProbe,
+    WithChartReadinessProbe,
+    WithRetainedClaims,
+    /// The chart's defaults, and a preStop hook that leaves the cluster.
+    WithHook,
 }
 
 struct Brokers {
@@ -56,17 +65,31 @@ impl Brokers {
     }
 
     async fn start_with(count: u32, auth_mode: &str, pods: Pods) -> Self {
+        Box::pin(Self::start_in(
+            TestEnv::with_profiles("vernemq").await,
+            count,
+            auth_mode,
+            pods,
+        ))
+        .await
+    }
+
+    async fn start_in(env: TestEnv, count: u32, auth_mode: &str, pods: Pods) -> Self {
         clients::raise_file_limit().unwrap();
         let directory = std::env::var_os("VERNEMQ").expect("run make test-vernemq VERNEMQ=DIR");
         let release = Release::open(Path::new(&directory)).unwrap();
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
-            (options.has_claims, options.ready_after) = (pods != Pods::WithoutClaims, 90);
+            (options.has_claims, options.ready_after) = (![Pods::WithoutClaims, Pods::WithHook].contains(&pods), 90);
+            if pods == Pods::WithRetainedClaims {
+                options.when_scaled = "Retain";
+            }
             options.flags.push(format!("--auth-mode={auth_mode}"));
             options.probes = match pods {
                 Pods::LikeTheGuide | Pods::WithExampleProbes => super::probes::example(),
                 Pods::WithOldLivenessProbe => super::probes::old_charts(),
-                Pods::WithoutClaims | Pods::WithClaims => Value::Null,
+                Pods::WithChartReadinessProbe | Pods::WithHook => super::probes::chart_readiness(),
+                Pods::WithoutClaims | Pods::WithClaims | Pods::WithRetainedClaims => Value::Null,
             };
             let mut set = vernemq(&options, &release.program());
             if pods == Pods::LikeTheGuide {
@@ -75,9 +98,21 @@ impl Brokers {
                     .unwrap()
                     .retain(|name, _| !name.ends_with("/first-probed-at-once"));
             }
+            if pods == Pods::WithHook {
+                let node = format!("VerneMQ@$(POD_NAME).broker.{}.svc.cluster.local", options.namespace);
+                let hook = format!(
+                    "{} admin --name={node} --address=127.0.0.1 --data-directory=$(VOLUME_DATA)/hook \
+                     cluster leave node={node} -k -i 1 -t 30",
+                    release.program().display()
+                );
+                let pod = &mut set["spec"]["template"]["spec"];
+                pod["terminationGracePeriodSeconds"] = json!(60);
+                let command: Vec<&str> = hook.split(' ').collect();
+                pod["containers"][0]["lifecycle"] = json!({"preStop": {"exec": {"command": command}}});
+            }
             set
         };
-        let cluster = Box::pin(MemberCluster::start_with_set("vernemq", count, "Delete", set)).await;
+        let cluster = Box::pin(MemberCluster::start_in(env, count, "Delete", set)).await;
         cluster.grant_permissions().await;
         let brokers = Self { cluster, release };
         brokers.wait_members(count).await;

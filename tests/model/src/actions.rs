@@ -1,6 +1,6 @@
 //! The transitions of the model: the actions that are possible in a state, and their effects.
 
-use autoscaler_core::membership::{Effect, Operation, Stop};
+use autoscaler_core::membership::{Effect, Operation, Stop, Wait};
 
 use crate::view::uid_text;
 use crate::{Action, Claim, Cluster, GOSSIP, IN_FLIGHT, Leaving, Machine, ORDINALS, Pod, Storage, System, older};
@@ -29,6 +29,12 @@ impl Cluster {
         }
         if self.control().is_some() {
             actions.push(Action::Control);
+        }
+        if self.waits == Some(Wait::Move) {
+            actions.push(Action::Move);
+            if self.budget.stall > 0 {
+                actions.push(Action::Stall);
+            }
         }
         for ordinal in 0..ORDINALS {
             self.actions_of_pod(ordinal, &mut actions);
@@ -135,6 +141,8 @@ impl Cluster {
             Action::Control => self.controlled(),
             Action::Vanish(at) => self.vanished(at),
             Action::Gossip(at) => self.with(at, |pod, members| (pod.view, pod.lag) = (members, 0)),
+            Action::Move => (self.clients, self.waits) = (self.clients - 1, None),
+            Action::Stall => (self.is_move_stalled, self.waits) = (true, None),
             Action::Leave(at) => self.left(at),
             Action::Start(at) => {
                 let leaving = self.leaving_at_start(at);
@@ -171,6 +179,7 @@ impl Cluster {
             Action::Evict(_) => &mut budget.evict,
             Action::Human(_) => &mut budget.human,
             Action::Flip(_) => &mut budget.flip,
+            Action::Stall => &mut budget.stall,
             Action::Wipe => &mut budget.wipe,
             Action::Edit => &mut budget.edit,
             Action::Pause => &mut budget.pause,
@@ -184,6 +193,7 @@ impl Cluster {
             | Action::Control
             | Action::Vanish(_)
             | Action::Gossip(_)
+            | Action::Move
             | Action::Leave(_)
             | Action::Start(_)
             | Action::Join(_)

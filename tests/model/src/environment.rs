@@ -26,6 +26,8 @@ pub struct Environment {
     pub gate: Fact,
     /// The progress of a leave, or `None` if the profile has no progress query.
     pub progress: Option<Progress>,
+    /// The clients of a member when its leave begins. Without any, the profile has no step `move`.
+    pub clients: u8,
     /// Whether every metric behind the desired replicas is Fresh.
     pub is_fresh: bool,
     /// Whether the desired replicas were decided since the last membership check.
@@ -64,6 +66,7 @@ impl Environment {
         quorum: Quorum::One,
         gate: Fact::Yes,
         progress: None,
+        clients: 0,
         is_fresh: true,
         is_new: true,
         number: 1,
@@ -94,6 +97,7 @@ impl Environment {
         Profile {
             digest: format!("edition {edition}"),
             drain,
+            move_before: (self.clients > 0).then(|| "hard".to_owned()),
             can_forget: true,
             has_progress: self.progress.is_some(),
             sizes: self.sizes.clone(),

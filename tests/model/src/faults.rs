@@ -3,14 +3,14 @@
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
-    AbortCause, Effect, Ended, Event, Fact, Join, Leave, Operation, Profile, Step, Then, Wait, Work, World,
+    AbortCause, Clients, Effect, Ended, Event, Fact, Join, Leave, Operation, Profile, Step, Then, Wait, Work, World,
 };
 use jiff::Timestamp;
 
 use crate::{Machine, step};
 
 /// All faulty variants with their names.
-pub const ALL: [(&str, Machine); 19] = [
+pub const ALL: [(&str, Machine); 20] = [
     ("lowers_without_proof", lowers_without_proof),
     ("assumes_the_leaver_has_stopped", assumes_the_leaver_has_stopped),
     ("ignores_the_pod_uid", ignores_the_pod_uid),
@@ -23,6 +23,7 @@ pub const ALL: [(&str, Machine); 19] = [
     ("ignores_requests_in_flight", ignores_requests_in_flight),
     ("aborts_after_the_commit", aborts_after_the_commit),
     ("commits_against_the_load", commits_against_the_load),
+    ("commits_after_a_stalled_move", commits_after_a_stalled_move),
     ("repeats_the_commit", repeats_the_commit),
     ("aborts_without_undo", aborts_without_undo),
     ("removes_two", removes_two),
@@ -65,6 +66,14 @@ pub fn lowers_without_proof(operation: &Operation, event: &Event, profile: &Prof
 pub fn assumes_the_leaver_has_stopped(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
     step_on_falsified(operation, event, profile, now, |world| {
         world.subject.is_stopped = Fact::Yes;
+    })
+}
+
+pub fn commits_after_a_stalled_move(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
+        if world.clients == Clients::Stalled {
+            world.clients = Clients::Moved;
+        }
     })
 }
 

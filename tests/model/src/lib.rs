@@ -68,6 +68,10 @@ pub struct Cluster {
     pub is_parallel: bool,
     /// The desired replicas.
     pub desired: u8,
+    /// The clients that the step `move` still has to move.
+    pub clients: u8,
+    /// Whether those clients cannot be moved.
+    pub is_move_stalled: bool,
     /// The members that the user has allowed the operator to forget, as one bit per ordinal.
     pub allowed: u8,
     /// The reason why uncommitted operations must abort and no new one may begin.
@@ -196,6 +200,8 @@ pub struct Budget {
     pub allow: u8,
     /// Edits that narrow `minReplicas` or `maxReplicas`.
     pub bound: u8,
+    /// Stalls of the step `move`.
+    pub stall: u8,
 }
 
 impl Budget {
@@ -218,6 +224,7 @@ impl Budget {
             delete: each,
             allow: each,
             bound: each,
+            stall: each,
         }
     }
 }
@@ -238,6 +245,10 @@ pub enum Action {
     /// A terminating pod disappears.
     Vanish(usize),
     Gossip(usize),
+    /// A client of the leaving member moves.
+    Move,
+    /// The remaining clients cannot be moved.
+    Stall,
     /// A hard leave completes.
     Leave(usize),
     Start(usize),
@@ -271,6 +282,7 @@ impl Action {
                 | Self::Control
                 | Self::Vanish(_)
                 | Self::Gossip(_)
+                | Self::Move
                 | Self::Leave(_)
                 | Self::Start(_)
                 | Self::Join(_)
@@ -313,6 +325,8 @@ impl Cluster {
             settled: 0,
             is_parallel: false,
             desired,
+            clients: 0,
+            is_move_stalled: false,
             allowed: 0,
             stop: None,
             env: Environment::USUAL,
@@ -336,6 +350,13 @@ impl Cluster {
         if storage != Storage::Pod {
             self.claims = self.pods.map(|pod| pod.map_or(Claim::None, |pod| pod.claim(true)));
         }
+        self
+    }
+
+    /// Returns the cluster with the step `move` in its profile, and this many clients on each member.
+    #[must_use]
+    pub fn with_clients(mut self, clients: u8) -> Self {
+        (self.env.clients, self.clients) = (clients, clients);
         self
     }
 

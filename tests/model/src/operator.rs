@@ -67,6 +67,7 @@ impl Cluster {
             Then::End(ended) => {
                 self.check_end(&stored, ended);
                 self.stored = None;
+                (self.clients, self.is_move_stalled) = (self.env.clients, false);
                 return Some((stored, ended));
             }
         }
@@ -92,6 +93,9 @@ impl Cluster {
         let pod = self.pods.get(at).copied().flatten();
         if effect == Effect::Forget && pod.is_some() {
             self.record_violation(Wrong::ForgottenAlive);
+        }
+        if effect == Effect::Drain(HARD) && self.clients > 0 {
+            self.record_violation(Wrong::ClientsRemain);
         }
         self.flights.push(Flight {
             effect,

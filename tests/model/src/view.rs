@@ -2,7 +2,7 @@
 
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{
-    Fact, PodState, SubjectState, TargetState, View, Wait, Wish, Work, World, undrained,
+    Clients, Fact, PodState, SubjectState, TargetState, View, Wait, Wish, Work, World, undrained,
 };
 use jiff::Timestamp;
 
@@ -115,6 +115,11 @@ impl Cluster {
             progress: match self.env.progress {
                 Some(Progress::Known(number)) => Some(i64::from(number)),
                 Some(Progress::Unknown) | None => None,
+            },
+            clients: match self.clients {
+                0 => Clients::Moved,
+                _ if self.is_move_stalled => Clients::Stalled,
+                _ => Clients::Moving,
             },
             is_record_lost: self.wiped.is_some(),
             wish: self.wish(),

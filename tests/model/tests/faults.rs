@@ -39,6 +39,7 @@ fn forgotten(budget: Budget) -> Cluster {
 #[case::ignores_requests_in_flight(faults::ignores_requests_in_flight, Cluster::new(2, 1, LOAD))]
 #[case::aborts_after_the_commit(faults::aborts_after_the_commit, Cluster::new(2, 1, LOAD))]
 #[case::commits_against_the_load(faults::commits_against_the_load, Cluster::new(2, 1, LOAD))]
+#[case::commits_after_a_stalled_move(faults::commits_after_a_stalled_move, Cluster::new(2, 1, Budget { stall: 1, ..QUIET }).with_clients(2))]
 #[case::repeats_the_commit(faults::repeats_the_commit, Cluster::new(2, 1, LATE))]
 #[case::aborts_without_undo(faults::aborts_without_undo, Cluster::new(2, 1, LOAD))]
 #[case::removes_two(faults::removes_two, Cluster::new(3, 1, QUIET))]

@@ -243,3 +243,22 @@ fn scale_down_from_three_or_four_members_is_safe_under_each_disturbance() {
     };
     explore(Cluster::new(3, 2, both));
 }
+
+#[test]
+#[ignore = "slow: make test-model"]
+fn scale_down_is_safe_while_clients_move_or_stall() {
+    let stall = Budget { stall: 1, ..NONE };
+    let mut budgets = vec![Budget { flip: 1, ..stall }, Budget { takeover: 1, ..stall }];
+    if is_long() {
+        budgets.extend([
+            Budget { crash: 1, ..stall },
+            Budget { evict: 1, ..stall },
+            Budget { wipe: 1, ..stall },
+            Budget { human: 1, ..stall },
+        ]);
+    }
+    for budget in budgets {
+        explore(Cluster::new(2, 1, budget).with_clients(2));
+    }
+    explore(Cluster::new(3, 1, stall).with_clients(2));
+}

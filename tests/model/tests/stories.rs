@@ -19,7 +19,7 @@ struct Trace {
 fn budgets() -> impl Strategy<Value = Budget> {
     // Allow each disturbance only occasionally, because a trace with all of them makes no progress.
     let now_and_then = || prop_oneof![3 => Just(0_u8), 1 => Just(1), 1 => Just(2)];
-    proptest::array::uniform13(now_and_then()).prop_map(|budget| {
+    proptest::array::uniform14(now_and_then()).prop_map(|budget| {
         let mut each = budget.into_iter();
         let mut next = || each.next().unwrap_or_default();
         Budget {
@@ -36,6 +36,7 @@ fn budgets() -> impl Strategy<Value = Budget> {
             delete: next(),
             allow: next(),
             bound: next(),
+            stall: next(),
         }
     })
 }
@@ -43,10 +44,13 @@ fn budgets() -> impl Strategy<Value = Budget> {
 fn traces() -> impl Strategy<Value = Trace> {
     let storage = prop_oneof![Just(Storage::Pod), Just(Storage::Deleted), Just(Storage::Kept)];
     let system = prop_oneof![Just(System::Leaves), Just(System::IsForgotten), Just(System::IsShutOut)];
-    let start = (1..=5_u8, 1..=5_u8, budgets(), storage, system, any::<bool>());
+    let start = (1..=5_u8, 1..=5_u8, budgets(), storage, system, any::<bool>(), 0..=1_u8);
     (start, proptest::collection::vec(any::<u16>(), 0..250)).prop_map(|(start, picks)| {
-        let (members, desired, budget, storage, system, is_parallel) = start;
+        let (members, desired, budget, storage, system, is_parallel, clients) = start;
         let mut start = Cluster::new(members, desired, budget).on(storage);
+        if system == System::Leaves {
+            start = start.with_clients(clients);
+        }
         (start.most, start.is_parallel, start.system) = (5, is_parallel, system);
         Trace { start, picks }
     })

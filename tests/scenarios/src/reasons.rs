@@ -333,7 +333,9 @@ fn limit_word(cause: &LimitCause) -> &'static str {
         LimitCause::Rollout(Rollout::GenerationLags) => "generation-lags",
         LimitCause::Rollout(Rollout::Updating { .. }) => "rollout",
         LimitCause::ClockSkew { .. } => "clock-skew",
-        LimitCause::InvalidPause => unreachable!("no scenario has annotations"),
+        LimitCause::InvalidPause | LimitCause::MissingMembership { .. } => {
+            unreachable!("no scenario has annotations or images")
+        }
         LimitCause::DataGap { uncertain: false, .. } => "data-gap",
         LimitCause::DataGap { uncertain: true, .. } => "data-gap-uncertain",
         LimitCause::AwaitsSamples { .. } => "awaits-samples",

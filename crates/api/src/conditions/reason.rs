@@ -115,6 +115,10 @@ pub const EVENTS: &[(&str, &str)] = &[
         "A scale-down waits or stops early, because pods stay unready or without data, or a rollout is stuck.",
     ),
     (
+        SHRINK_HELD,
+        "A scale-down does not begin, because it would lose data. Always a Warning.",
+    ),
+    (
         SUSPICIOUS_QUERY,
         "A query seems to read a counter without a rate, or a metric seems not to suit the type of its target. The message has the remedy. If the series show that the result is too low, the metric also blocks scaling down. A Warning, once for each generation of the spec. The annotation metricautoscaler.dev/lint-ignore silences it.",
     ),
@@ -366,14 +370,14 @@ reasons! {
 
     /// No member is leaving or joining.
     STABLE = "Stable", &[(MembershipStable, True)], "";
-    /// The last scale-down was aborted, so the next one waits 5 minutes, or 10 minutes after two aborts in a row. If
-    /// cooldown.scaleDownSeconds is longer, the cooldown applies instead.
+    /// The last scale-down was aborted, so the next one waits 5 minutes. The wait doubles with each abort in a row, up to
+    /// a day. If cooldown.scaleDownSeconds is longer, the cooldown applies instead.
     BACKING_OFF = "BackingOff", &[(MembershipStable, True)],
         "Wait, or set the annotation metricautoscaler.dev/retry as the message says.";
-    /// Three scale-downs in a row were aborted. The operator does not start another one automatically.
-    SHRINK_HELD = "ShrinkHeld", &[(MembershipStable, True)],
-        "Find the cause in the events and in status.membership.lastResult. Then edit the spec, or set the annotation \
-         metricautoscaler.dev/retry.";
+    /// A scale-down does not begin, because it would lose data, keep clients offline, or block the next scale-up.
+    SHRINK_HELD = "ShrinkHeld", &[(MembershipStable, True), (ScalingLimited, True)],
+        "Change what the message names. A growing backlog needs no change: the scale-down begins once it stops growing. To \
+         accept the risk instead, add the gate's name to the annotation metricautoscaler.dev/ignore-gates.";
     /// Every member responds, reports a healthy cluster, and lists exactly the members that have pods.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
     /// The operator has not checked the members yet, or could not read the objects that the check needs. Or a member is

@@ -3,8 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::HttpRequest;
-use crate::limits::{MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS, MAX_TEMPLATE};
+use super::{HttpRequest, Question};
+use crate::limits::{
+    MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS, MAX_STEPS, MAX_TEMPLATE,
+};
 
 /// The requests that count, list and disconnect a member's clients.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
@@ -49,11 +51,26 @@ pub struct MoveClients {
     /// than a client takes to reconnect.
     #[schemars(range(min = 1, max = MAX_MOVE_WAIT_SECONDS))]
     pub wait_seconds: i32,
-    /// The probes that fail while the member refuses new clients. The operator warns of such a liveness probe, and leaves
-    /// the step out if the container would restart during it. Default: none.
+    /// The probes that fail while the member refuses new clients. No leave begins unless the readiness probe is one of
+    /// them, and the liveness probe is not. Default: none, so the probes are not checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "FailingProbes")]
     pub failing_probes: Option<FailingProbes>,
+    /// The counters of the messages that wait on the member. While their number grows, no leave begins, and the next step
+    /// is not sent. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Backlog")]
+    pub backlog: Option<Backlog>,
+}
+
+/// The counters whose difference is the number of messages that wait on a member.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+pub struct Backlog {
+    /// The query for the number of messages that the member has queued since its start.
+    pub added: Question,
+    /// The queries for the numbers of those messages that it has delivered or discarded: 1 to 8.
+    #[schemars(length(min = 1, max = MAX_STEPS))]
+    pub removed: Vec<Question>,
 }
 
 /// The probes that fail while a member refuses new clients.

@@ -63,7 +63,7 @@ impl Pipeline<'_> {
             .is_some_and(|ready| ready.status == Some(true) && self.now.duration_since(ready.since) >= FAULT_DELAY);
         is_settled
             && !pod.terminating
-            && self.observation.leaver.as_ref() != Some(&pod.name)
+            && self.observation.leaver.as_ref().is_none_or(|it| it.pod != pod.name)
             && !samples.contains_key(&pod.name)
     }
 }

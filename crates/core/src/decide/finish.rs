@@ -19,6 +19,7 @@ impl Pipeline<'_> {
         if let Some(checked) = checked {
             self.select_findings(checked);
         }
+        let desired = self.keep_members(desired);
         let (desired, next_change) = match self.wait_in_fight(desired) {
             Some(until) => (self.current, Some(until)),
             None if !needs_probe && desired == self.current => (desired, self.next_change()),

@@ -1,8 +1,9 @@
-//! Blocks scaling down regardless of the metrics. There are five causes:
+//! Blocks scaling down regardless of the metrics. There are six causes:
 //!
 //! - a rollout (R18)
 //! - clock skew (R17)
 //! - a pause whose end is not a time (R38)
+//! - members that would be removed without a leave (M25)
 //! - a gap in the data of a query that cannot be probed (R2)
 //! - samples that predate the last scale-down (R10)
 //!
@@ -23,6 +24,26 @@ impl Pipeline<'_> {
     /// Applies only the locks that do not depend on the metrics.
     pub(super) fn lock_for_target(&mut self, wanted: Replicas) -> Replicas {
         self.apply_lock(wanted, self.target_lock().map(|cause| (cause, None)))
+    }
+
+    /// Keeps the pods of members that would lose data. Unlike the other locks, this also overrides `maxReplicas`.
+    pub(super) fn keep_members(&mut self, wanted: Replicas) -> Replicas {
+        match &self.observation.missing_membership {
+            Some(profile) if wanted < self.current => {
+                self.history.sleep.last_replica = None;
+                self.trail.corrected = None;
+                self.trail.removal = None;
+                self.limited(Limit {
+                    wanted,
+                    allowed: self.current,
+                    cause: LimitCause::MissingMembership {
+                        profile: profile.clone(),
+                    },
+                    until: None,
+                })
+            }
+            Some(_) | None => wanted,
+        }
     }
 
     fn apply_lock(&mut self, wanted: Replicas, lock: Option<(LimitCause, Option<Timestamp>)>) -> Replicas {

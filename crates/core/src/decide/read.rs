@@ -154,7 +154,11 @@ impl Pipeline<'_> {
         if let Some(leaver) = &self.observation.leaver
             && !is_missing
         {
-            treat_leaver_as_ready(leaver, pods.to_mut(), samples.to_mut(), self.now);
+            // Moving the clients costs the leaver CPU, and it keeps its memory. Neither is load for the other members.
+            if target.is_of_resource() && leaver.remaining < self.current {
+                samples.to_mut().remove(&leaver.pod);
+            }
+            treat_leaver_as_ready(&leaver.pod, pods.to_mut(), samples.to_mut(), self.now);
         }
         let pod_metric = PodMetric {
             target: target.into(),
@@ -185,7 +189,7 @@ impl Pipeline<'_> {
                 } else {
                     None
                 },
-                proposal: Some(proposal),
+                proposal: Some(self.for_survivors(proposal, target, self.policy.scale_up.tolerance)),
                 pods: Some(counts),
             },
             Err(PodMetricError::NoSamples { counts }) => EvaluatedMetric {

@@ -38,6 +38,7 @@ pub fn limit(limit: &Limit) -> String {
         LimitCause::InvalidPause => {
             "paused-until is not a time, so scaling down is blocked: correct or remove that annotation".to_owned()
         }
+        LimitCause::MissingMembership { profile } => super::membership::missing(profile),
         LimitCause::DataGap { metric, uncertain } => {
             let gap = if *uncertain {
                 format!("{UNCERTAIN}: metric {metric} may have had a gap and read low")

@@ -1,7 +1,9 @@
 //! Describes membership operations: their phase, what they wait for, and how they ended. The messages are written for
 //! an on-call engineer.
 
-use crate::membership::{AbortCause, Aborts, Ended, Idle, Join, Leave, Operation, Retry, Stop, Wait, Work};
+use jiff::Timestamp;
+
+use crate::membership::{AbortCause, Aborts, Ended, Idle, Join, Leave, Operation, Stop, Wait, Work};
 
 /// Describes an operation and its phase, such as "scaling down from 5 to 4: VerneMQ@vernemq-4 is being drained, step
 /// hard".
@@ -106,6 +108,7 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
             operation.member.ordinal
         ),
         Wait::Step(step) => format!("waiting for the step {step} to finish"),
+        Wait::Move => "waiting until its clients have moved".to_owned(),
         Wait::Stalled(step) => stalled(operation, step),
         Wait::InDoubt => format!("waiting to learn whether {name} has begun to leave: the response was lost"),
         Wait::Proof => format!("waiting until every other member confirms that {name} is drained"),
@@ -260,23 +263,23 @@ pub fn idle(idle: &Idle) -> String {
     }
 }
 
-/// Describes the delay before the next scale-down after aborted ones, and how the user can skip it. Returns `None` if
-/// there is no delay.
-pub fn back_off(aborts: Aborts, retry: Retry, id: &str) -> Option<String> {
-    let count = aborts.count;
-    let aborted = match count {
+/// Describes the delay before the next scale-down after aborted ones, and how the user can skip it.
+pub fn back_off(aborts: Aborts, until: Timestamp, id: &str) -> String {
+    let aborted = match aborts.count {
         1 => "the last one was aborted".to_owned(),
-        _ => format!("the last {count} were aborted"),
+        count => format!("the last {count} were aborted"),
     };
-    match retry {
-        Retry::Now => None,
-        Retry::After(at) => Some(format!(
-            "no scale-down before {}: {aborted}; to retry now, set the annotation metricautoscaler.dev/retry: {id}",
-            super::whole_seconds(at)
-        )),
-        Retry::Held => Some(format!(
-            "no further scale-down: {aborted}; find out why, then edit the spec or set the annotation \
-             metricautoscaler.dev/retry: {id}"
-        )),
-    }
+    format!(
+        "no scale-down before {}: {aborted}; to retry now, set the annotation metricautoscaler.dev/retry: {id}",
+        super::whole_seconds(until)
+    )
+}
+
+/// Describes why a StatefulSet that runs the application of this profile is not scaled down (M25).
+pub fn missing(profile: &str) -> String {
+    format!(
+        "the StatefulSet runs {profile}, which loses data if a pod is removed before its member has left the cluster, so \
+         scaling down is blocked: add membership: {{profileName: {profile}}} to the spec, as docs/guide/stateful.md \
+         describes; to accept the risk, add membership to the annotation metricautoscaler.dev/ignore-gates"
+    )
 }

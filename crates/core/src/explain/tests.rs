@@ -221,6 +221,9 @@ fn each_limit_has_a_message() {
             skew: SignedDuration::from_secs(-20),
         },
         LimitCause::InvalidPause,
+        LimitCause::MissingMembership {
+            profile: "vernemq".to_owned(),
+        },
         data_gap(false),
         data_gap(true),
         LimitCause::AwaitsSamples {

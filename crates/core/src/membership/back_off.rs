@@ -6,11 +6,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::operation::{AbortCause, Ended, Operation, Work};
-use crate::Backoff;
+use crate::{Backoff, Seconds};
 
-const BACKOFF: Backoff = Backoff::new(Duration::from_mins(5), Duration::MAX);
-/// The number of consecutive aborts after which the operator waits for the user.
-const MAX_ABORTS: u32 = 3;
+const BACKOFF: Backoff = Backoff::new(Duration::from_mins(5), Duration::from_hours(24));
 
 /// The consecutive aborts since the last completed leave, or since the user last edited the autoscaler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
@@ -19,17 +17,6 @@ pub struct Aborts {
     pub count: u32,
     /// The time when the last abort ended.
     pub last: Option<Timestamp>,
-}
-
-/// Whether another operation may begin.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Retry {
-    /// The next operation may begin at once.
-    Now,
-    /// The next operation may begin at this time.
-    After(Timestamp),
-    /// No operation may begin until the user changes the spec or an annotation.
-    Held,
 }
 
 impl Aborts {
@@ -53,14 +40,11 @@ impl Aborts {
         }
     }
 
-    /// Returns when the next operation may begin.
-    pub fn retry(self, now: Timestamp) -> Retry {
-        let Some(last) = self.last else { return Retry::Now };
-        if self.count >= MAX_ABORTS {
-            return Retry::Held;
-        }
-        let after = last.saturating_add(BACKOFF.delay(self.count)).unwrap_or(Timestamp::MAX);
-        if now >= after { Retry::Now } else { Retry::After(after) }
+    /// Returns until when the next leave must wait, if it must. The wait is at least the scale-down `cooldown`.
+    pub fn retry(self, cooldown: Seconds, now: Timestamp) -> Option<Timestamp> {
+        let delay = BACKOFF.delay(self.count).max(cooldown.duration().unsigned_abs());
+        let end = self.last?.saturating_add(delay).unwrap_or(Timestamp::MAX);
+        (now < end).then_some(end)
     }
 }
 
@@ -95,25 +79,15 @@ mod tests {
     }
 
     #[test]
-    fn m6_back_off_doubles_with_each_abort() {
-        let none = Aborts::default();
-        assert_eq!(none.retry(at(0)), Retry::Now);
-        let one = none.and_another(at(0));
-        assert_eq!(one.retry(at(4)), Retry::After(at(5)));
-        assert_eq!(one.retry(at(5)), Retry::Now);
-        let two = one.and_another(at(5));
-        assert_eq!(two.retry(at(14)), Retry::After(at(15)));
-        assert_eq!(two.retry(at(15)), Retry::Now);
-    }
-
-    #[test]
-    fn m6_third_abort_blocks_further_operations_until_the_user_intervenes() {
-        let three = Aborts::default()
-            .and_another(at(0))
-            .and_another(at(5))
-            .and_another(at(15));
-        assert_eq!(three.retry(at(10_000)), Retry::Held);
-        assert_eq!(Aborts::default().retry(at(10_000)), Retry::Now);
+    fn m6_back_off_doubles_up_to_a_day_and_ends_by_itself() {
+        let mut aborts = Aborts::default();
+        assert_eq!(aborts.retry(Seconds::new(600), at(0)), None);
+        for minutes in [5, 10, 20, 40, 80, 160, 320, 640, 1280, 1440, 1440] {
+            aborts = aborts.and_another(at(0));
+            assert_eq!(aborts.retry(Seconds::ZERO, at(minutes - 1)), Some(at(minutes)));
+            assert_eq!(aborts.retry(Seconds::ZERO, at(minutes)), None);
+            assert_eq!(aborts.retry(Seconds::new(600), at(0)), Some(at(minutes.max(10))));
+        }
     }
 
     #[test]

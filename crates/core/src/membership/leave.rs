@@ -15,9 +15,9 @@ mod evidence;
 
 use super::operation::{AbortCause, Join, Leave, Member, Operation, Work};
 use super::profile::DrainStep;
-use super::world::{Fact, Listed, Stop};
+use super::world::{Clients, Fact, Listed, Stop};
 use super::{Check, Effect, Ended, Reply, Step, Wait, act, check_again, end, has_passed, wait};
-use crate::Replicas;
+use crate::{Replicas, Seconds};
 use evidence::is_done;
 
 /// One membership check of a leave.
@@ -102,10 +102,13 @@ impl Leaving<'_> {
         if let Some(step) = self.stopped() {
             return step;
         }
-        if planned.commits && self.is_member_needed() {
+        let is_move = operation.is_moving_clients(self.profile);
+        if (planned.commits || is_move) && self.is_member_needed() {
             return self.await_next_decision(Wait::Step(planned.name.clone()));
         }
         match operation.attempt {
+            None if is_move && world.clients == Clients::Moving => self.await_move(),
+            None if is_move && world.clients == Clients::Stalled => self.abort(AbortCause::Gate),
             None => self.send(step, planned),
             Some(attempt) if attempt.reply == Some(Reply::Refused) => self.abort(AbortCause::Refused),
             Some(_) if self.is_stalled() || self.is_overdue() => self.abort(AbortCause::Deadline),
@@ -114,6 +117,20 @@ impl Leaving<'_> {
             }
             Some(_) => wait(operation, Wait::Step(planned.name.clone())),
         }
+    }
+
+    /// Lets the caller move some clients. That counts as progress, so the phase begins anew (M24).
+    ///
+    /// Each change of the operation is a status write. So this happens only now and then, and the profile's `progress`,
+    /// which changes with every client, is left out.
+    fn await_move(self) -> Step {
+        let mut operation = self.operation.clone();
+        operation.progress = None;
+        let often = Seconds::new(self.profile.times.stall.get() / 10);
+        if has_passed(Some(operation.since), often, self.now) {
+            operation.since = self.now;
+        }
+        wait(&operation, Wait::Move)
     }
 
     /// Handles an unfinished drain step at or after the commit. The step's outcome is unknown until a check shows that

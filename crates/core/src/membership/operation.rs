@@ -283,6 +283,15 @@ impl Operation {
         }
     }
 
+    /// Returns whether the leave has reached the step `move`, and has not sent the step that follows it (M24).
+    pub fn is_moving_clients(&self, profile: &Profile) -> bool {
+        let Work::Leave(Leave::Draining { step, committed: false }) = self.work else {
+            return false;
+        };
+        let is_next = |planned: &DrainStep| Some(&planned.name) == profile.move_before.as_ref();
+        self.attempt.is_none() && self.plan.steps.get(step).is_some_and(is_next)
+    }
+
     /// Returns whether the user can still cancel the next action. If so, the caller must check for edits of the
     /// autoscaler before it stores the action (M9, M14a).
     pub fn can_be_called_off(&self) -> bool {

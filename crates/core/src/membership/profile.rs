@@ -10,6 +10,8 @@ pub struct Profile {
     pub digest: String,
     /// The steps that make a member leave, in order.
     pub drain: Vec<DrainStep>,
+    /// The name of the drain step before which the member's clients are moved, if they are (M24).
+    pub move_before: Option<String>,
     /// Whether the profile has a request to forget a member that is gone but still listed.
     pub can_forget: bool,
     /// Whether the profile has a metric for the progress of a drain.

@@ -7,7 +7,7 @@ use std::fmt;
 
 use super::operation::{Leave, Operation, Work};
 use super::profile::Profile;
-use super::{Effect, Event, Step, Then};
+use super::{Clients, Effect, Event, Step, Then};
 use crate::Replicas;
 
 /// A violation of a safety invariant.
@@ -21,6 +21,8 @@ pub enum Wrong {
     BelowMinimum,
     /// A leave committed although it leaves too few members for a quorum.
     NoQuorum,
+    /// A leave committed although the member's clients had not moved.
+    ClientsRemain,
     /// The removed pod is not the one that was drained.
     OtherPod,
     /// Not every remaining member confirmed that the member has left.
@@ -54,6 +56,7 @@ impl fmt::Display for Wrong {
             Self::LastMember => "the last member was removed",
             Self::BelowMinimum => "fewer members than minReplicas would remain",
             Self::NoQuorum => "too few members would remain for a quorum",
+            Self::ClientsRemain => "a leave committed before the member's clients had moved",
             Self::OtherPod => "the removed pod is not the one that was drained",
             Self::NotAffirmed => "not every remaining member confirmed the leave",
             Self::Serving => "the removed member still served clients",
@@ -121,6 +124,10 @@ pub(super) fn violations_of(before: &Operation, step: &Step, event: &Event, prof
             let rules = [
                 (to >= world.wish.floor, Wrong::BelowMinimum),
                 (profile.quorum.allows_leaving(from), Wrong::NoQuorum),
+                (
+                    world.clients == Clients::Moved || !before.is_moving_clients(profile),
+                    Wrong::ClientsRemain,
+                ),
             ];
             broken(rules)
         }
@@ -194,6 +201,7 @@ mod tests {
             Wrong::LastMember,
             Wrong::BelowMinimum,
             Wrong::NoQuorum,
+            Wrong::ClientsRemain,
             Wrong::OtherPod,
             Wrong::NotAffirmed,
             Wrong::Serving,

@@ -54,7 +54,7 @@ pub struct World {
     pub views: Vec<View>,
     /// The state of the pod that leaves or joins.
     pub subject: SubjectState,
-    /// The profile's gates, in the profile's order, and the gates for pod disruption budgets.
+    /// The profile's gates, in the profile's order, the gates for pod disruption budgets, and those of M25.
     pub gates: Vec<Gate>,
     /// For each drain step, whether the condition in its `doneWhen` field holds.
     pub done: Vec<Fact>,
@@ -64,10 +64,23 @@ pub struct World {
     pub drained: Fact,
     /// The value of the profile's `progress` metric, or `None` if there is no such metric or no sample.
     pub progress: Option<i64>,
+    /// The state of the step `move`, if the profile has that step.
+    pub clients: Clients,
     /// Whether the status was lost so recently that an earlier request may still be in flight (M13).
     pub is_record_lost: bool,
     /// The desired state, from the metrics and the user.
     pub wish: Wish,
+}
+
+/// The state of a leaving member's clients (M24).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Clients {
+    /// The step `move` has not begun, or still makes progress.
+    Moving,
+    /// The step makes no progress, and the next one would lose data.
+    Stalled,
+    /// The next step may be sent.
+    Moved,
 }
 
 /// The state of the StatefulSet, read directly from the API server.

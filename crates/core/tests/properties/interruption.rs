@@ -198,6 +198,7 @@ fn holds_back(policy: &Policy, evaluation: &Evaluation) -> bool {
         | LimitCause::Rollout(_)
         | LimitCause::ClockSkew { .. }
         | LimitCause::InvalidPause
+        | LimitCause::MissingMembership { .. }
         | LimitCause::Min
         | LimitCause::Max => false,
     });

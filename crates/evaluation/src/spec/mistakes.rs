@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_api::Spec;
-use autoscaler_core::{Policy, SelectPolicy, Target, TargetKind};
+use autoscaler_core::{Policy, Target, TargetKind};
 use autoscaler_promql::checks::Mean;
 use autoscaler_promql::mistakes::{
     LINT_IGNORE, MistakeKind, QueryMistake, QueryUse, Remedy, SeriesShape, advised_range, ignored_rules,
@@ -12,16 +11,16 @@ use autoscaler_promql::mistakes::{
 use super::{CompiledMetric, CompiledSpec, QueryMetric};
 
 impl CompiledSpec {
-    /// Adds a warning for each metric of `spec` that has a mistake. `lint_ignore` lists the silenced rules.
+    /// Adds a warning for each metric that has a mistake. `lint_ignore` lists the silenced rules.
     #[must_use]
-    pub fn with_mistakes(mut self, spec: &Spec, lint_ignore: &str) -> Self {
+    pub fn with_mistakes(mut self, lint_ignore: &str) -> Self {
         let mut likely = Vec::new();
         let mut rules = BTreeSet::new();
         for metric in self.metrics.iter() {
             if let Some(mean) = suspected_mean(metric, &self.policy, lint_ignore) {
                 self.means.push((metric.name().to_owned(), mean));
             }
-            let Some(found) = mistake(metric, spec, &self.policy, lint_ignore) else {
+            let Some(found) = mistake(metric, &self.policy, lint_ignore) else {
                 continue;
             };
             let message = format!("in metric {}, {}: {}", metric.name(), found.message, found.advice());
@@ -59,24 +58,12 @@ impl QueryMetric {
     }
 }
 
-impl CompiledMetric {
-    /// Returns the mistake if this metric rises during a leave, and so would abort it (M5).
-    pub fn aborts_leave(&self, spec: &Spec, policy: &Policy) -> Option<QueryMistake> {
-        let profile = &spec.membership.as_ref()?.profile_name;
-        if policy.scale_down.select == SelectPolicy::Disabled {
-            return None;
-        }
-        let mut names = self.series_names().into_iter();
-        names.find_map(|name| QueryMistake::aborts_leave(profile, name))
-    }
-}
-
 /// Returns the mistake in a metric that `lint_ignore` does not silence, if it has one (R45).
-fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
+fn mistake(metric: &CompiledMetric, policy: &Policy, lint_ignore: &str) -> Option<QueryMistake> {
     /// The longest corrected query that fits into an event, and leaves room for the decision in the summary.
     const LONGEST_QUERY: usize = 500;
     let target = target_kind(metric, policy);
-    let mut candidates = match metric {
+    let candidates = match metric {
         CompiledMetric::Query(metric) => {
             let used = metric.query_use(target);
             let range = advised_range(None, metric.checks.interval);
@@ -88,8 +75,6 @@ fn mistake(metric: &CompiledMetric, spec: &Spec, policy: &Policy, lint_ignore: &
         },
         CompiledMetric::Unknown { .. } => return None,
     };
-    // First, because its remedy replaces the metric.
-    candidates.insert(0, metric.aborts_leave(spec, policy));
     // A likely mistake comes before a hint.
     let mut found = candidates
         .into_iter()

@@ -363,3 +363,15 @@ fn kind_that_nearly_is_an_autoscaler_is_an_error_beside_a_valid_one(
     crate::manifest::parse("all.yaml", &text, "shop", &mut errors);
     assert_eq!(errors.len(), usize::from(is_error), "{errors:?}");
 }
+
+#[test]
+fn m25_hpa_of_brokers_gets_a_warning_if_its_workload_is_known() {
+    let text = hpa("minReplicas: 1").replace("Deployment", "StatefulSet")
+        + "---\nkind: StatefulSet\nmetadata: {name: web}\nspec: {template: {spec: {containers: [{image: vernemq/vernemq}]}}}\n";
+    let mut converter = Converter::default();
+    converter.warn_of_targets(&crate::manifest::parse("file", &text, "", &mut Vec::new()));
+    let [warning] = &converter.out.warnings[..] else {
+        panic!("{:?}", converter.out.warnings)
+    };
+    assert!(warning.contains("add membership: {profileName: vernemq}"), "{warning}");
+}

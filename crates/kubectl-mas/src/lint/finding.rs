@@ -49,7 +49,7 @@ pub(crate) enum Rule {
     ScrapedTwice,
     CounterResets,
     CannotWake,
-    AbortsLeave,
+    NoMembership,
 }
 
 impl From<MistakeKind> for Rule {
@@ -58,7 +58,6 @@ impl From<MistakeKind> for Rule {
             MistakeKind::CounterWithoutRate => Self::CounterWithoutRate,
             MistakeKind::ValueForQueue => Self::ValueForQueue,
             MistakeKind::UnreachableTarget => Self::UnreachableTarget,
-            MistakeKind::AbortsLeave => Self::AbortsLeave,
         }
     }
 }

@@ -498,43 +498,23 @@ async fn kind_in_lower_case_is_invalid_only_in_a_metric_autoscaler() {
 }
 
 #[rstest]
-#[case::cpu(
-    "{resource: {name: cpu, target: {averageValue: 500m}}}",
-    "profileName: vernemq}",
-    true
-)]
-#[case::query(
-    "{prometheus: {query: sum(container_memory_rss)}, target: {averageValue: 1Gi}}",
-    "profileName: my-vernemq}",
-    true
-)]
-#[case::messages(
-    "{prometheus: {query: 'sum(rate(a_total[4m]))'}, target: {averageValue: 4}}",
-    "profileName: vernemq}",
-    false
-)]
-#[case::another_profile(
-    "{resource: {name: cpu, target: {averageValue: 500m}}}",
-    "profileName: elasticsearch}",
-    false
-)]
-#[case::no_leaves(
-    "{resource: {name: cpu, target: {averageValue: 500m}}}",
-    "profileName: vernemq}, behavior: {scaleDown: {selectPolicy: Disabled}}",
-    false
-)]
+#[case::without_membership("", "", true)]
+#[case::with_membership("", ", membership: {profileName: vernemq}", false)]
+#[case::ignored(", annotations: {metricautoscaler.dev/ignore-gates: membership}", "", false)]
 #[tokio::test]
-async fn m5_metric_that_a_leave_of_vernemq_raises_is_reported(
-    #[case] metric: &str,
-    #[case] more: &str,
+async fn m25_autoscaler_of_brokers_needs_membership(
+    #[case] metadata: &str,
+    #[case] spec: &str,
     #[case] is_reported: bool,
 ) {
     let text = format!(
-        "apiVersion: metricautoscaler.dev/v1beta1\nkind: MetricAutoscaler\nmetadata: {{name: mq}}\nspec: {{scaleTargetRef: \
-         {{apiVersion: apps/v1, kind: StatefulSet, name: mq}}, maxReplicas: 5, metrics: [{metric}], membership: {{{more}}}\n"
+        "apiVersion: metricautoscaler.dev/v1beta1\nkind: MetricAutoscaler\nmetadata: {{name: mq{metadata}}}\nspec: \
+         {{scaleTargetRef: {{apiVersion: apps/v1, kind: StatefulSet, name: mq}}, maxReplicas: 5, metrics: [{{resource: \
+         {{name: cpu, target: {{averageValue: 500m}}}}}}]{spec}}}\n---\napiVersion: apps/v1\nkind: StatefulSet\n\
+         metadata: {{name: mq}}\nspec: {{selector: {{}}, template: {{spec: {{containers: [{{name: mq, image: vernemq/vernemq}}]}}}}}}\n"
     );
     let rules: Vec<Rule> = findings(&text).await.0.iter().map(|it| it.rule).collect();
-    assert_eq!(rules, Vec::from_iter(is_reported.then_some(Rule::AbortsLeave)));
+    assert_eq!(rules, Vec::from_iter(is_reported.then_some(Rule::NoMembership)));
 }
 
 /// The first workload lacks a request and sets its replicas. The second is right.

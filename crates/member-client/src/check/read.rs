@@ -69,6 +69,7 @@ pub(super) fn found(
         residue: steps.iter().map(|step| reading.residue(*step)).collect(),
         drained: reading.fact(&parts.drained),
         progress: parts.progress.as_ref().and_then(|ask| reading.number(ask)),
+        backlog: reading.backlog(),
         trouble: reading.errors(),
         rejection: reading.rejection(),
     }
@@ -190,6 +191,14 @@ impl Reading<'_> {
             [pod] => as_whole(&self.value(ask, pod)?),
             _ => None,
         }
+    }
+
+    fn backlog(&self) -> Option<i64> {
+        let backlog = self.context.profile.backlog.as_ref()?;
+        let mut removed = backlog.removed.iter();
+        removed.try_fold(self.number(&backlog.added)?, |left, ask| {
+            left.checked_sub(self.number(ask)?)
+        })
     }
 
     fn prometheus_value(&self, ask: &CompiledQuestion) -> Option<Value> {

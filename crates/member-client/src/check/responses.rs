@@ -57,11 +57,16 @@ fn asks<'a>(context: &RequestContext<'a>, with_gates: bool) -> Vec<&'a CompiledQ
         profile.progress.as_ref(),
     ];
     let gates = profile.gates.iter().filter(|_| with_gates).map(|gate| &gate.ask);
+    let backlog = profile
+        .backlog
+        .iter()
+        .flat_map(|it| it.removed.iter().chain([&it.added]));
     single
         .into_iter()
         .chain(of_steps)
         .flatten()
         .chain(gates)
+        .chain(backlog)
         .chain(&profile.leaving)
         .collect()
 }

@@ -18,6 +18,7 @@ pub(super) fn profile(compiler: &mut Compiler, spec: &ProfileSpec) -> Option<Pro
     Some(Profile {
         digest: digest_of(spec),
         drain: spec.drain.iter().flatten().map(step).collect(),
+        move_before: spec.move_clients.as_ref().map(|step| step.before.clone()),
         can_forget: spec.forget.is_some(),
         has_progress: spec.progress.is_some(),
         sizes: sizes?,
@@ -128,11 +129,12 @@ const LANGUAGE: &str = "1";
 const DIGEST_LENGTH: usize = 16;
 
 /// Returns a hash of the spec's content. An operation stores the hash to detect edits of its profile (M9).
-/// The fields that move clients do not count, because an edit of them must not abort a leave.
+/// The fields that move clients or recognize a workload do not count, because an edit of them must not abort a leave.
 fn digest_of(spec: &ProfileSpec) -> String {
     let hashed = ProfileSpec {
         rebalance: None,
         move_clients: None,
+        recognize: None,
         ..spec.clone()
     };
     let text = serde_json::to_string(&hashed).expect("a spec always serializes to JSON");

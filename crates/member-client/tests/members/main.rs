@@ -11,6 +11,7 @@ mod operation;
 mod program;
 mod prometheus;
 mod rebalance;
+mod recognize;
 mod replay;
 mod safety;
 mod simulator;

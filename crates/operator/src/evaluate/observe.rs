@@ -6,6 +6,7 @@ mod sole_writer;
 
 use autoscaler_api::annotations::PAUSED_UNTIL;
 use autoscaler_api::conditions::reason;
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_api::{Mode, ScaleTargetRef, SpecError};
 use autoscaler_core::history::Sleep;
 use autoscaler_core::observation::allowed_skew;
@@ -114,6 +115,8 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     let invalid_pause = input.snapshot.requests.invalid_pause_message();
     spec.has_invalid_pause = invalid_pause.is_some();
     spec.flaws.extend(invalid_pause);
+    spec.notes
+        .extend(BuiltInGate::misspelling(&input.snapshot.requests.ignore_gates));
     memory.belongs_to(&target.uid);
     spec.notes.extend(memory.sources.note.map(str::to_owned));
     note_sleep(input, memory, &spec, &target).await;
@@ -169,6 +172,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         readiness_loss: memory.readiness_loss.clone(),
         sources: memory.sources.clone(),
         tool_ownership: tool_ownership(input, &target),
+        missing_membership: missing_membership(input, &target),
         target,
         reference,
         namespace,
@@ -177,6 +181,17 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         conflict,
         now,
     }))
+}
+
+/// Returns the profile that `spec.membership` should name, if a scale-down without it would lose data (M25).
+fn missing_membership(input: &Input<'_>, target: &TargetView) -> Option<String> {
+    let workload = target.workload.as_ref()?;
+    // A single member that keeps its claim only stops, as in a restart.
+    let only_stops = workload.keeps_claims && target.replicas <= Some(Replicas::new(1));
+    if input.has_members || only_stops || input.snapshot.requests.ignores(BuiltInGate::Membership) {
+        return None;
+    }
+    input.context.profiles.needed_by(workload)
 }
 
 /// Returns the target's pods. Starts a watch on them if necessary, which lasts until an evaluation no longer needs

@@ -43,6 +43,8 @@ pub(crate) struct Seen {
     pub conflict: Option<String>,
     /// The message about a tool that is the sole owner of `spec.replicas`, until a write ends that ownership (R22).
     pub tool_ownership: Option<String>,
+    /// The profile that `spec.membership` should name, if a scale-down without it would lose data (M25).
+    pub missing_membership: Option<String>,
     /// The time of the observation.
     pub now: Timestamp,
 }
@@ -63,6 +65,7 @@ impl Seen {
                 startup: self.startup(),
                 has_old_replica_set: self.target.has_old_replica_set,
                 clock_skew: self.clock_skew,
+                missing_membership: self.missing_membership.clone(),
                 standing: match self.mode {
                     Mode::Active => Standing::Acts,
                     Mode::DryRun | Mode::Paused => Standing::Reports,

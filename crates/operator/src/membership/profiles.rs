@@ -8,10 +8,10 @@ mod status_writer;
 use std::sync::Arc;
 use std::time::Duration;
 
-use autoscaler_api::profile::ProfileSpec;
+use autoscaler_api::profile::{ProfileSpec, Workload};
 use autoscaler_api::status::MAX_STORED_PROFILE;
 use autoscaler_api::{MembershipProfile, SpecError};
-use autoscaler_member_client::{Compiled, built_in};
+use autoscaler_member_client::{Compiled, built_in, built_in_for};
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject};
 use kube_runtime::watcher;
@@ -174,6 +174,20 @@ impl Profiles {
             Err(ProfileError::NotFound { .. } | ProfileError::NotAccepted { .. }) => true,
             Err(ProfileError::Unknown(_)) => false,
         }
+    }
+
+    /// Returns the name of a profile without which a scale-down of this workload would lose data (M25).
+    pub(crate) fn needed_by(&self, workload: &Workload) -> Option<String> {
+        if let Some(name) = built_in_for(workload) {
+            return Some(name.to_owned());
+        }
+        let objects = self.objects.as_ref()?;
+        let is_needed = |name: &String| match objects.get("", name).as_deref() {
+            Some(Ok(profile)) => profile.compiled.spec().is_needed_by(workload),
+            Some(Err(_)) | None => false,
+        };
+        let names = objects.names_if_at_most("", usize::MAX);
+        names.into_iter().filter(is_needed).min()
     }
 
     /// Returns the `MembershipProfile` with this name or, if there is none, the built-in profile.

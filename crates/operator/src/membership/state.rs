@@ -1,6 +1,7 @@
 //! An autoscaler's state for membership operations. Each part has its own file, and this one has the transitions that
 //! span several parts. This module does no I/O.
 
+pub(crate) mod backlog;
 pub(crate) mod client_move;
 mod evaluation;
 mod execution;

@@ -5,6 +5,7 @@ mod brokers;
 mod clients;
 mod cluster;
 mod format_1;
+mod gates;
 mod guards;
 mod left_behind;
 mod move_clients;

@@ -154,10 +154,7 @@ impl<'a> Host for OperatorHost<'a> {
             target.now = now;
         }
         let (membership, name) = (&self.autoscaler.membership, &self.seen.reference.name);
-        target.observation.leaver = membership
-            .current
-            .leaving()
-            .map(|member| format!("{name}-{}", member.ordinal));
+        target.observation.leaver = membership.current.leaver(name);
         target.has_member_goal = membership.goal().is_some();
         Some(answers)
     }

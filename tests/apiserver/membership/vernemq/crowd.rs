@@ -60,6 +60,8 @@ async fn leave_moves_thousands_of_clients_a_few_at_a_time_although_the_operator_
         "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}, "membership": {"profileName": "vernemq"},
     });
     env.create(&env.beta("StatefulSet", "broker", spec)).await;
+    // Otherwise the clients that cannot be moved would abort the leave.
+    brokers.cluster.ignore_gates("clients").await;
     let set_endpoints = |ready: Vec<Ipv4Addr>| {
         tenant.traffic().endpoints = ready.iter().map(|pod| tenant_listeners[pod]).collect();
         unicode.traffic().endpoints.clone_from(&ready);

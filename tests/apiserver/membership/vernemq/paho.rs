@@ -3,7 +3,6 @@
 
 use std::{fs, io};
 
-use autoscaler_api::conditions::reason;
 use autoscaler_testkit::process::Process;
 use autoscaler_testkit::recorder::{Call, Side};
 use autoscaler_testkit::vernemq::paho;
@@ -20,14 +19,11 @@ use super::{Brokers, Pods, TIMEOUT};
 const CLIENTS: u32 = 200;
 
 #[rstest]
-#[case::example(Pods::WithExampleProbes, &[])]
-#[case::old_charts(Pods::WithOldLivenessProbe, &[reason::UNSAFE_LIVENESS_PROBE; 2])]
+#[case::example(Pods::WithExampleProbes, "")]
+#[case::old_charts(Pods::WithOldLivenessProbe, "liveness-probe")]
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
-async fn m24_broker_leaves_without_a_restart_and_paho_keeps_its_sessions(
-    #[case] pods: Pods,
-    #[case] warnings: &[&str],
-) {
+async fn m24_broker_leaves_without_a_restart_and_paho_keeps_its_sessions(#[case] pods: Pods, #[case] ignored: &str) {
     let brokers = Brokers::start_with(2, "noauth", pods).await;
     let devices = Devices::new("paho");
     devices.traffic().endpoints = vec![brokers.address(1)];
@@ -45,13 +41,13 @@ async fn m24_broker_leaves_without_a_restart_and_paho_keeps_its_sessions(
     let _publisher = devices.start_publisher(brokers.address(0), CLIENTS, 20).await;
     tokio::select! {
         () = brokers.follow_pods(|ready| devices.traffic().endpoints = ready) => {}
-        () = Box::pin(leave(&brokers, &devices, &clients, pods)) => {}
+        () = Box::pin(leave(&brokers, &devices, &clients, pods, ignored)) => {}
     }
-    assert_eq!(brokers.cluster.warnings().await, warnings);
+    assert_eq!(brokers.cluster.warnings().await, [""; 0]);
 }
 
 #[expect(clippy::print_stdout, reason = "the figures are for the benchmarks")]
-async fn leave(brokers: &Brokers, devices: &Devices, clients: &Process, pods: Pods) {
+async fn leave(brokers: &Brokers, devices: &Devices, clients: &Process, pods: Pods, ignored: &str) {
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
     let scraped = format!(
         r#"count(vernemq_mqtt_publish_received{{namespace="{}"}} offset 30s)"#,
@@ -60,12 +56,13 @@ async fn leave(brokers: &Brokers, devices: &Devices, clients: &Process, pods: Po
     env.prometheus.wait_for(&scraped, |brokers| brokers >= 2.0).await;
     let is_commit = |call: &Call| call.path.contains("--kill_sessions");
     let mut commit = cluster.kubelet.log().hold(Side::Before, is_commit);
-    let _operator = env.operator().await;
     let spec =
         json!({"intervalSeconds": 5, "metrics": [brokers.publish_rate(100)], "membership": {"profileName": "vernemq"}});
     env.create(&env.beta("StatefulSet", "broker", spec)).await;
+    cluster.ignore_gates(ignored).await;
+    let _operator = env.operator().await;
     commit.reached(TIMEOUT).await.unwrap();
-    assert_eq!(cluster.leaver().await, (pods == Pods::WithOldLivenessProbe, 0));
+    assert_eq!(cluster.leaver().await.1, 0);
     commit.release();
     cluster.wait_left(2).await;
     // A restart after the commit would have repeated the leave.

@@ -1,17 +1,17 @@
-//! What happens on real brokers around a leave: the load returns, a gate is closed, or the leave causes load itself.
+//! What happens on real brokers around a leave: the load returns, or a gate is closed.
 
 use std::time::Instant;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::wait::eventually_slowly;
 use kube::api::DeleteParams;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::task::JoinSet;
 
 use super::super::resting::assert_rests;
 use super::devices::Devices;
 use super::{Brokers, Pods, TIMEOUT};
-use crate::test_env::{Operator, assert_mentions};
+use crate::test_env::Operator;
 
 const CLIENTS: u32 = 1500;
 
@@ -119,56 +119,4 @@ async fn r24_gate_that_a_restart_has_closed_causes_no_status_writes() {
     env.set_load(50.0).await;
     println!("{}", cluster.wait_stable("False", reason::GATE_CLOSED).await);
     assert_rests(env, &operator).await;
-}
-
-/// The brokers report the CPU time and the memory of their own processes.
-#[tokio::test]
-#[ignore = "needs VerneMQ: make test-vernemq"]
-async fn m5_metric_that_a_leave_raises_gets_a_warning_whose_remedy_lets_the_broker_leave() {
-    let (brokers, _devices, _clients) = start().await;
-    let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
-    let selector = format!(r#"{{namespace="{}"}}"#, env.namespace);
-    let cpu = format!("sum(rate(vernemq_system_runtime{selector}[10s]))");
-    let memory = format!("sum(vernemq_vm_memory_total{selector})");
-    let operator = env.operator().await;
-    // The load of the connects must first leave the range.
-    let samples = format!("min(count_over_time(up{selector}[1h]))");
-    let first = env.prometheus.wait_for(&samples, |_| true).await;
-    env.prometheus.wait_for(&samples, |count| count > first + 30.0).await;
-    let usage = async || {
-        [
-            env.prometheus.value(&cpu).await.unwrap(),
-            env.prometheus.value(&memory).await.unwrap(),
-        ]
-    };
-    let steady = usage().await;
-
-    // One broker would be at 85 % of each target value.
-    let metric = |name, query: &str, load: f64| -> Value {
-        json!({"name": name, "prometheus": {"query": query}, "target": {"averageValue": format!("{:.0}", load / 0.85 + 1.0)}})
-    };
-    let metrics = [metric("cpu", &cpu, steady[0]), metric("memory", &memory, steady[1])];
-    let spec =
-        json!({"minReplicas": 2, "maxReplicas": 2, "metrics": metrics, "membership": {"profileName": "vernemq"}});
-    env.create(&env.beta("StatefulSet", "broker", spec)).await;
-    operator.wait_evaluations(3).await;
-    let warning = env
-        .events("broker", reason::SUSPICIOUS_QUERY)
-        .await
-        .remove(0)
-        .message
-        .unwrap();
-    assert_mentions(&warning, &["vernemq_system_runtime", "vernemq_mqtt_publish_received"]);
-
-    let remedy = json!({"spec": {"minReplicas": 1, "metrics": [brokers.publish_rate(4)]}});
-    env.edit("broker", remedy).await;
-    eventually_slowly("half of the clients have moved", TIMEOUT, || async {
-        brokers.connections(0).await > u64::from(CLIENTS) / 2
-    })
-    .await;
-    let moving = usage().await;
-    println!("CPU in ms a second, and memory in bytes: {steady:.0?} before, {moving:.0?} during the step move");
-    assert!(moving[0] > steady[0] / 0.85, "the warning would be false");
-    cluster.wait_left(2).await;
-    assert!(env.events("broker", reason::OPERATION_ABORTED).await.is_empty());
 }

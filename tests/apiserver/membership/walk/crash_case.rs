@@ -143,6 +143,9 @@ impl CrashCase {
         self.recommend(members).await;
         let more = format!("  membership: {{profileName: {}}}\n", env.namespace);
         env.autoscale("broker", "StatefulSet", "broker", &more).await;
+        if self.cluster.keeps_claims {
+            self.cluster.ignore_gates("volume-claims").await;
+        }
     }
 
     /// Sets the load so that the metric recommends `to` replicas.

@@ -4,7 +4,7 @@
 //! leader's requests have arrived (`takeover.rs`).
 
 use autoscaler_core::explain::membership as explain;
-use autoscaler_core::membership::{Aborts, Effect, Ended, Idle, Leave, Operation, Retry, Wait, Work};
+use autoscaler_core::membership::{Aborts, Effect, Ended, Idle, Leave, Operation, Wait, Work};
 use jiff::Timestamp;
 use scenario::Form;
 
@@ -36,7 +36,7 @@ pub(super) enum Seen {
     Down,
     Idle(Idle),
     /// The operator is backing off after an aborted scale-down.
-    BacksOff(Retry),
+    BacksOff(Timestamp),
     Waits(Wait),
     Sends(Effect),
     /// The check advanced the operation, so the next one follows at once.
@@ -82,8 +82,9 @@ impl Operator {
             cluster.stored = cluster.stored.as_ref().map(through_text);
         }
         if let Some(begun) = cluster.stored.as_ref().filter(|_| !was_busy) {
-            let retry = self.aborts.retry(now);
-            if begun.work == Work::Leave(Leave::Gating) && retry != Retry::Now {
+            if begun.work == Work::Leave(Leave::Gating)
+                && let Some(retry) = self.aborts.retry(autoscaler_core::Seconds::ZERO, now)
+            {
                 cluster.stored = None;
                 return Seen::BacksOff(retry);
             }
@@ -163,7 +164,7 @@ impl Operator {
                 Seen::Idle(idle) => explain::idle(idle),
                 Seen::BacksOff(retry) => {
                     let id = self.last.as_ref().map_or("", |(operation, _)| &operation.id);
-                    explain::back_off(self.aborts, *retry, id).unwrap_or_default()
+                    explain::back_off(self.aborts, *retry, id)
                 }
                 Seen::Down | Seen::Waits(_) | Seen::Sends(_) | Seen::Advanced => String::new(),
             };
@@ -187,8 +188,7 @@ impl Operator {
         match &self.seen {
             Seen::Down => "down".to_owned(),
             Seen::Idle(idle) => format!("idle {}", words::idle_keyword(idle)),
-            Seen::BacksOff(Retry::Held) => format!("idle {}", words::HELD),
-            Seen::BacksOff(Retry::Now | Retry::After(_)) => format!("idle {}", words::BACKING_OFF),
+            Seen::BacksOff(_) => format!("idle {}", words::BACKING_OFF),
             Seen::Waits(wait) => format!("{} waits {}", in_progress(cluster), words::wait_keyword(wait)),
             Seen::Sends(effect) => format!("{} sends {}", in_progress(cluster), sent(*effect)),
             Seen::Advanced => format!("{} waits soon", in_progress(cluster)),

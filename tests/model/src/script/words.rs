@@ -103,7 +103,7 @@ pub const WAITS: [Row; 26] = [
 ];
 
 /// The reasons why no operation is in progress.
-pub const IDLES: [Row; 13] = [
+pub const IDLES: [Row; 12] = [
     (&["at-goal"], "the cluster has the desired replicas"),
     (
         &["between-sizes"],
@@ -137,14 +137,9 @@ pub const IDLES: [Row; 13] = [
         &["backing-off"],
         "a leave was aborted, and the next one has to wait (M6)",
     ),
-    (
-        &["held"],
-        "three leaves were aborted, so the user has to intervene (M6)",
-    ),
 ];
 
 pub(super) const BACKING_OFF: &str = "backing-off";
-pub(super) const HELD: &str = "held";
 
 pub(super) fn wait_keyword(wait: &Wait) -> &'static str {
     match wait {
@@ -155,6 +150,7 @@ pub(super) fn wait_keyword(wait: &Wait) -> &'static str {
         Wait::StaleClaim => "stale-claim",
         Wait::Step(_) => "step",
         Wait::Stalled(_) => "stalled",
+        Wait::Move => "move",
         Wait::InDoubt => "in-doubt",
         Wait::Proof => "proof",
         Wait::NobodyAffirms => "nobody-affirms",

@@ -92,12 +92,12 @@ pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
     command.extend(options.flags.iter().cloned());
     let mut container = json!({
         "name": "vernemq",
-        "image": "none",
+        "image": "vernemq/vernemq",
         "command": command,
         "ports": [{"name": "metrics", "containerPort": 8888}, {"name": "mqtt", "containerPort": 1883}],
-        // The chart's own probe, with a shorter period. It does not reflect cluster membership.
+        // The probe fails during a leave, as the guide's does.
         "readinessProbe": {
-            "httpGet": {"path": "/health/ping", "port": "metrics"}, "periodSeconds": 1, "failureThreshold": 1,
+            "httpGet": {"path": "/health", "port": "metrics"}, "periodSeconds": 1, "failureThreshold": 1,
             "initialDelaySeconds": options.ready_after,
         },
         "volumeMounts": [{"name": "data", "mountPath": "/vernemq/data"}],

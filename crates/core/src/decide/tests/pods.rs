@@ -114,7 +114,10 @@ fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
         let pods = seen.pods.as_mut().unwrap();
         pods[0].ready = ready(true, -600);
         (pods[1].started, pods[1].ready) = (Some(at(-100)), ready(false, -10));
-        seen.leaver = leaver.map(str::to_owned);
+        seen.leaver = leaver.map(|pod| crate::observation::Leaver {
+            pod: pod.to_owned(),
+            remaining: crate::Replicas::new(1),
+        });
         let decision = decide(&policy, &seen, &settled(2), at(0));
         decision.merged().unwrap().1.get()
     };
@@ -128,4 +131,26 @@ fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
         assert_eq!(recommended(Some("pod-1"), [Some("130"), of_leaver], warm_up), 2);
         assert_eq!(recommended(Some("pod-1"), [Some("85"), Some("45")], warm_up), 2);
     }
+}
+
+#[rstest::rstest]
+#[case::at_the_target(policy(), 2, "100", 1)]
+#[case::within_the_tolerance(policy(), 2, "110", 1)]
+#[case::beyond_it(policy(), 2, "111", 2)]
+#[case::many_members(policy(), 10, "985", 9)]
+#[case::value(by_value(policy()), 2, "110", 1)]
+#[case::value_beyond_the_tolerance(by_value(policy()), 2, "111", 3)]
+fn m5_leave_needs_its_member_only_if_the_others_would_scale_up(
+    #[case] policy: crate::Policy,
+    #[case] replicas: u32,
+    #[case] load: &str,
+    #[case] expected: u32,
+) {
+    let mut seen = observe(replicas, fresh(load));
+    seen.leaver = Some(crate::observation::Leaver {
+        pod: "leaver".to_owned(),
+        remaining: crate::Replicas::new(replicas - 1),
+    });
+    let decision = decide(&policy, &seen, &settled(replicas), at(0));
+    assert_eq!(decision.merged().unwrap().1.get(), expected);
 }

@@ -8,6 +8,7 @@ use super::super::plan::{others, recommended};
 use super::super::world::{Fact, PodState};
 use super::super::{Wait, has_passed, held_by_gate};
 use super::Leaving;
+use crate::Seconds;
 
 /// Conditions that block or abort a leave.
 impl Leaving<'_> {
@@ -94,7 +95,7 @@ impl Leaving<'_> {
             Some(AbortCause::Load)
         } else if is_refused {
             Some(AbortCause::Refused)
-        } else if self.is_overdue() {
+        } else if has_passed(Some(operation.started), profile.times.total, self.now) {
             Some(AbortCause::Deadline)
         } else {
             None
@@ -312,8 +313,12 @@ impl Leaving<'_> {
         self.operation.is_in_flight(self.profile.times.in_flight, self.now)
     }
 
+    /// Returns whether the leave has exceeded its deadline. The step `move` has none, so in a profile with that step, each
+    /// phase gets at least half of the time (M24).
     pub(super) fn is_overdue(self) -> bool {
-        has_passed(Some(self.operation.started), self.profile.times.total, self.now)
+        let (operation, total) = (self.operation, self.profile.times.total);
+        let has_had_time = has_passed(Some(operation.since), Seconds::new(total.get() / 2), self.now);
+        has_passed(Some(operation.started), total, self.now) && (self.profile.move_before.is_none() || has_had_time)
     }
 }
 

@@ -23,6 +23,7 @@ pub(super) fn profile() -> Profile {
     Profile {
         digest: "first".to_owned(),
         drain: vec![step("soft", false), step("hard", true)],
+        move_before: None,
         can_forget: true,
         has_progress: false,
         sizes: Sizes::Any,
@@ -80,6 +81,7 @@ pub(super) fn world(replicas: u32, desired: u32) -> World {
         residue: vec![Fact::No, Fact::No],
         drained: Fact::No,
         progress: None,
+        clients: Clients::Moving,
         is_record_lost: false,
         wish: Wish {
             desired: Replicas::new(desired),

@@ -60,6 +60,7 @@ fn each_reason_for_waiting_has_a_distinct_message() {
         Wait::StaleClaim,
         Wait::Step(step()),
         Wait::Stalled(step()),
+        Wait::Move,
         Wait::InDoubt,
         Wait::Proof,
         Wait::NobodyAffirms,
@@ -148,8 +149,7 @@ fn m6_message_after_aborted_scale_downs_says_when_and_how_to_retry() {
     let one = Aborts::default().and_another(at(0));
     let two = one.and_another(at(0));
     let three = two.and_another(at(0));
-    let message = |aborts: Aborts, now| explain::back_off(aborts, aborts.retry(at(now)), "op-1");
-    assert_eq!(message(one, 300), None);
-    let messages = [message(one, 0), message(two, 0), message(three, 100_000)];
-    assert_snapshot!(messages.map(Option::unwrap).join("\n"));
+    let message =
+        |aborts: Aborts| explain::back_off(aborts, aborts.retry(crate::Seconds::ZERO, at(0)).unwrap(), "op-1");
+    assert_snapshot!([one, two, three].map(message).join("\n"));
 }

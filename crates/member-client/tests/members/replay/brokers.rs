@@ -105,6 +105,8 @@ impl Real for Brokers {
             | Action::Wipe
             | Action::Edit
             | Action::Pause
+            | Action::Move
+            | Action::Stall
             | Action::Delete(_)
             | Action::Allow(_)
             | Action::AtLeast(_)

@@ -155,6 +155,8 @@ impl Real for Etcds {
             | Action::Wipe
             | Action::Edit
             | Action::Pause
+            | Action::Move
+            | Action::Stall
             | Action::Delete(_)
             | Action::Allow(_)
             | Action::AtLeast(_)

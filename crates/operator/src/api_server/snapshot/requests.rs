@@ -2,12 +2,13 @@
 
 use autoscaler_api::annotations;
 use autoscaler_api::conditions::clip;
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 
-/// The requests that the user makes through annotations (R38, R45, M6, M10, M14a).
+/// The requests that the user makes through annotations (R38, R45, M6, M10, M14a, M25).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Requests {
     /// The ID of the operation to abort.
@@ -20,6 +21,8 @@ pub(crate) struct Requests {
     pub paused_until: Option<Result<Timestamp, String>>,
     /// The list of silenced rules, as written.
     pub lint_ignore: String,
+    /// The list of ignored gates, as written.
+    pub ignore_gates: String,
 }
 
 impl Requests {
@@ -34,7 +37,13 @@ impl Requests {
                 .filter(|text| !text.is_empty())
                 .map(|text| text.parse().or(Err(text))),
             lint_ignore: written(LINT_IGNORE).unwrap_or_default(),
+            ignore_gates: written(annotations::IGNORE_GATES).unwrap_or_default(),
         }
+    }
+
+    /// Returns whether the user accepts the risk that a gate guards against.
+    pub(crate) fn ignores(&self, gate: BuiltInGate) -> bool {
+        gate.is_ignored(&self.ignore_gates)
     }
 
     /// Returns the end of the temporary pause, if it lies after `now`.

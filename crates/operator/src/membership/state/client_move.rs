@@ -12,8 +12,6 @@ pub(crate) struct ClientMove {
     /// The rounds since the connections last fell. Rounds stand for seconds, because no client is moved while the leave
     /// waits for a gate or for another member, and that time must not end the step.
     pub rounds_without_progress: i32,
-    /// Whether the liveness probe would restart the member before the remaining clients have moved.
-    pub is_out_of_time: bool,
     pub disconnects: Disconnects,
     /// The error of the last round.
     pub error: Option<String>,

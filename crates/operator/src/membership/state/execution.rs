@@ -30,7 +30,7 @@ pub(crate) struct Execution {
     pub act_in_flight: Option<AbortOnDropHandle<Acted>>,
     /// The HTTP error with which a member responded to the last drain, undo or forget request.
     pub act_error: Option<String>,
-    /// The name of the last gate that was found closed.
+    /// The message about the last gate that was found closed.
     pub closed_gate: Option<Box<str>>,
     /// The largest recommendation of a metric, as of the last decision before any abort.
     pub recommendation: Option<Box<str>>,
@@ -127,12 +127,12 @@ impl Execution {
         self.rejected_writes > 1
     }
 
-    /// Describes the cause of an abort, with the name of the closed gate or the metric's recommendation. A new leader
+    /// Describes the cause of an abort, with the closed gate or the metric's recommendation. A new leader
     /// knows neither.
     pub(crate) fn describe_cause(&self, cause: AbortCause) -> String {
         let text = explain::cause_of(cause);
         match (cause, &self.closed_gate, &self.recommendation) {
-            (AbortCause::Gate, Some(gate), _) => format!("the gate {gate} closed"),
+            (AbortCause::Gate, Some(gate), _) => gate.to_string(),
             (AbortCause::Load, _, Some(recommendation)) => format!("{text} ({recommendation})"),
             _ => text,
         }

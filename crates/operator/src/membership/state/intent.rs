@@ -7,7 +7,7 @@
 use autoscaler_api::SpecError;
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::{Idle, Sizes, Stop, Wish, Work};
-use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds};
+use autoscaler_core::{Decision, Direction, Limit, LimitCause, Replicas, Seconds, Target};
 use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::Timestamp;
 
@@ -30,6 +30,8 @@ pub(crate) struct Intent {
     pub(crate) bounds: Option<(Replicas, Replicas)>,
     /// The scale-down cooldown.
     pub(crate) cooldown: Seconds,
+    /// Whether a metric is CPU or memory, which moving clients raises (M5).
+    pub(crate) uses_resources: bool,
 }
 
 /// The parts of an autoscaler whose change makes an evaluation obsolete. An annotation does not change the generation.
@@ -65,6 +67,10 @@ impl Intent {
             stop: stop(snapshot),
             bounds: spec.map(|spec| spec.scheduled(now).effective_bounds(spec.policy.bounds)),
             cooldown: spec.map_or(Seconds::ZERO, |spec| spec.policy.cooldown.down),
+            uses_resources: spec.is_some_and(|spec| {
+                let mut targets = spec.policy.metrics.iter().filter_map(|metric| metric.target);
+                targets.any(Target::is_of_resource)
+            }),
         }
     }
 
@@ -124,6 +130,7 @@ impl Intent {
             stop: None,
             bounds: Some(bounds),
             cooldown,
+            uses_resources: false,
         }
     }
 

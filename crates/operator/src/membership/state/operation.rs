@@ -5,6 +5,7 @@ use autoscaler_api::status::Summary;
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{Join, Leave, Member, Operation, Work};
+use autoscaler_core::observation::Leaver;
 use jiff::Timestamp;
 
 use crate::autoscaler::scale_attempt::ScaleAttempt;
@@ -71,6 +72,19 @@ impl CurrentOperation {
     pub(crate) fn leaving(&self) -> Option<&Member> {
         let has_begun = |operation: &&Operation| matches!(operation.work, Work::Leave(at) if at != Leave::Gating);
         self.get().filter(has_begun).map(|operation| &operation.member)
+    }
+
+    /// Returns the leaving member as a decision takes it. `target` is the name of the `StatefulSet`.
+    pub(crate) fn leaver(&self, target: &str) -> Option<Leaver> {
+        let (member, operation) = (self.leaving()?, self.get()?);
+        Some(Leaver {
+            pod: format!("{target}-{}", member.ordinal),
+            remaining: if self.is_aborting() {
+                operation.from
+            } else {
+                operation.to
+            },
+        })
     }
 
     /// Returns the replicas that remain after a leave that has passed its gates.

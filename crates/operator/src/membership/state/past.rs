@@ -4,9 +4,9 @@ use autoscaler_api::MembershipStatus;
 use autoscaler_api::conditions::clip;
 use autoscaler_api::limits::MAX_FORGOTTEN;
 use autoscaler_api::status::MAX_DOING;
+use autoscaler_core::Replicas;
 use autoscaler_core::explain::whole_seconds;
-use autoscaler_core::membership::{Aborts, Ended, Operation, Retry, Work};
-use autoscaler_core::{Replicas, Seconds};
+use autoscaler_core::membership::{Aborts, Ended, Operation, Work};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
@@ -92,21 +92,6 @@ impl PastOperations {
         if self.aborts != Aborts::default() && (is_edited || is_requested) {
             self.aborts = Aborts::default();
             self.aborted_generation = None;
-        }
-    }
-
-    /// Returns when the next scale-down may begin. An abort starts both a backoff and the cooldown, and both must have
-    /// ended (M6).
-    pub(crate) fn retry(&self, cooldown: Seconds, now: Timestamp) -> Retry {
-        let cooled = self
-            .aborts
-            .last
-            .and_then(|last| last.saturating_add(cooldown.duration()).ok());
-        match (self.aborts.retry(now), cooled) {
-            (Retry::Held, _) => Retry::Held,
-            (Retry::After(at), cooled) => Retry::After(cooled.map_or(at, |cooled| cooled.max(at))),
-            (Retry::Now, Some(cooled)) if now < cooled => Retry::After(cooled),
-            (Retry::Now, _) => Retry::Now,
         }
     }
 

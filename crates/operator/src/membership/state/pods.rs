@@ -5,6 +5,7 @@ use std::time::Duration;
 use autoscaler_core::membership::World;
 use autoscaler_core::{Replicas, Seconds};
 
+use super::backlog::BacklogWatch;
 use super::leftovers::{Leftovers, Settled};
 use super::newcomers::Newcomers;
 use crate::clock::BootTime;
@@ -14,6 +15,8 @@ pub(crate) struct KnownPods {
     pub leftovers: Leftovers,
     pub settled: Settled,
     pub newcomers: Newcomers,
+    /// The backlog of the next member to leave, while a scale-down is desired or in progress.
+    pub backlog: Option<Box<BacklogWatch>>,
     /// The time when the leader found that the status was lost (M13).
     status_lost_at: Option<BootTime>,
 }
@@ -25,6 +28,7 @@ impl KnownPods {
             leftovers: Leftovers::default(),
             settled: Settled::new(last_replicas),
             newcomers: Newcomers::default(),
+            backlog: None,
             status_lost_at: None,
         }
     }

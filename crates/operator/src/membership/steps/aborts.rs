@@ -4,7 +4,7 @@ use autoscaler_core::explain::{membership as explain, whole_seconds};
 use autoscaler_core::membership::{AbortCause, Ended, Leave, Operation, Work};
 
 use super::member_check::MemberCheck;
-use super::pod_warnings::member_containers;
+use super::probes::member_containers;
 use crate::membership::state::Execution;
 
 /// Describes how an operation ended. `check` is `None` if the target no longer exists.

@@ -5,7 +5,8 @@ use autoscaler_api::annotations::{ABORT, FORGET, RETRY};
 use autoscaler_api::conditions::{Verdict, reason};
 use autoscaler_core::Replicas;
 use autoscaler_core::explain::membership as explain;
-use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Retry, Work, World};
+use autoscaler_core::membership::{Fact, Idle, Leave, Listed, Operation, PodState, Quorum, Work, World};
+use jiff::Timestamp;
 
 use super::member_check::MemberCheck;
 use super::progress::Activity;
@@ -52,12 +53,12 @@ pub(super) fn activity_while_doing(
     }
 }
 
-/// Returns the condition `MembershipStable` while no operation is in progress.
+/// Returns the condition `MembershipStable` while no operation is in progress. `back_off` is the time until which a
+/// desired scale-down waits.
 pub(super) fn stable_when_idle(
     idle: &Idle,
     past: &PastOperations,
-    retry: Retry,
-    wants_scale_down: bool,
+    back_off: Option<Timestamp>,
     requests: &Requests,
 ) -> Verdict {
     let last_id = past.last_id.as_deref();
@@ -75,12 +76,9 @@ pub(super) fn stable_when_idle(
         .as_ref()
         .map(|last| format!("; last operation, {last}"))
         .unwrap_or_default();
-    if wants_scale_down && let Some(why) = explain::back_off(past.aborts, retry, last_id.unwrap_or_default()) {
-        let reason = match retry {
-            Retry::Held => reason::SHRINK_HELD,
-            Retry::After(_) | Retry::Now => reason::BACKING_OFF,
-        };
-        return Verdict::new(reason, format!("{why}{last}{ignored}"));
+    if let Some(until) = back_off {
+        let why = explain::back_off(past.aborts, until, last_id.unwrap_or_default());
+        return Verdict::new(reason::BACKING_OFF, format!("{why}{last}{ignored}"));
     }
     Verdict::new(reason::STABLE, format!("{}{last}{ignored}", explain::idle(idle)))
 }

@@ -6,11 +6,12 @@
 use std::time::Duration;
 
 use autoscaler_api::conditions::{ConditionType, Verdict, clip, reason};
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
 use autoscaler_api::{OperationStatus, Status};
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{
-    AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, Retry, Then, Wait, Work, adopt, begin as core_begin,
+    AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, Then, Wait, Work, adopt, begin as core_begin,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use autoscaler_member_client::Members;
@@ -19,11 +20,12 @@ use jiff::Timestamp;
 use super::member_check::MemberCheck;
 use super::progress::{Activity, NotReady, Outcome, Progress, Stage};
 use super::send::{Act, ScaleWrite, lower, raise, send};
-use super::{aborts, conditions, finalizer, move_clients, rebalance, waits};
+use super::{aborts, conditions, finalizer, gates, move_clients, rebalance, waits};
 use crate::api_server::events::EventNote;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::context::Context;
 use crate::membership::state::MembershipState;
+use crate::membership::state::backlog::SAMPLE_INTERVAL;
 use crate::membership::state::intent::Intent;
 use crate::membership::state::parts::MembershipParts;
 use crate::status_store::{store, store_unless_edited};
@@ -50,6 +52,13 @@ pub(super) fn begin(
         Ok(operation) => operation,
         Err(stable) => return Progress::new(stage, Activity::idle(stable)),
     };
+    if let Some(stable) = gates::refusal(&operation, check, parts.membership) {
+        // Watch the backlog only while no other gate is closed, because that takes a check in every second.
+        if check.holds.iter().all(|hold| hold.gate == BuiltInGate::Backlog) {
+            parts.membership.checks.due = Some(context.clock.boot().plus(SAMPLE_INTERVAL));
+        }
+        return Progress::new(stage, Activity::idle(stable));
+    }
     let activity = conditions::activity(&operation, None, &parts.snapshot.requests);
     let doing = activity.doing.clone().unwrap_or_default();
     parts.membership.begin_operation(operation, check.profile.clone());
@@ -64,10 +73,13 @@ pub(super) fn begin(
 fn next_operation(parts: &mut MembershipParts<'_>, check: &MemberCheck, intent: &Intent) -> Result<Operation, Verdict> {
     let (world, now, profile) = (&check.world, check.now, &check.profile.compiled);
     let MembershipState { past, evaluation, .. } = parts.membership;
-    let retry = past.retry(intent.cooldown, now);
-    let wants_fewer = world.wish.desired < world.target.replicas;
-    let because =
-        |past: &_, idle: &_| conditions::stable_when_idle(idle, past, retry, wants_fewer, &parts.snapshot.requests);
+    let retry = past.aborts.retry(intent.cooldown, now);
+    let back_off = if world.wish.desired < world.target.replicas {
+        retry
+    } else {
+        None
+    };
+    let because = |past: &_, idle: &_| conditions::stable_when_idle(idle, past, back_off, &parts.snapshot.requests);
     if !intent.may_begin() {
         return Err(because(past, &intent.idle()));
     }
@@ -84,7 +96,7 @@ fn next_operation(parts: &mut MembershipParts<'_>, check: &MemberCheck, intent: 
             return Err(because(past, &idle));
         }
     };
-    if operation.work == Work::Leave(Leave::Gating) && retry != Retry::Now {
+    if operation.work == Work::Leave(Leave::Gating) && retry.is_some() {
         return Err(because(past, &Idle::AtGoal));
     }
     if operation.encode().len() > MAX_RECORD {
@@ -108,14 +120,17 @@ pub(super) async fn advance(
     before: Operation,
 ) -> Progress {
     let next = check.step(&before);
-    if let Some(progress) = move_clients::advance(context, parts, check, &before, &next).await {
+    let after = next.operation;
+    if next.then == Then::Wait(Wait::Move)
+        && let Some(progress) = move_clients::advance(context, parts, check, &after).await
+    {
         return progress;
     }
-    let mut after = next.operation;
-    move_clients::restart_time_after_gates(&before, &mut after, check);
     let execution = &mut parts.membership.execution;
     if let Some(gate) = check.world.shut_gate(false).filter(|gate| gate.is_open.is_no()) {
-        execution.closed_gate = Some(gate.name.as_str().into());
+        execution.closed_gate = Some(format!("the gate {} closed", gate.name).into());
+    } else if let Some(hold) = move_clients::stalled_at(check) {
+        execution.closed_gate = Some(hold.message.as_str().into());
     }
     let mut wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use autoscaler_api::profile::Workload;
 use autoscaler_core::Replicas;
 use autoscaler_core::membership::{Fact, Gate, GateTime, TargetState};
 use autoscaler_member_client::{Cluster, Container, Credential, Pod, Tls};
@@ -50,6 +51,8 @@ pub(super) struct LiveTarget {
     pod_objects: Vec<v1::Pod>,
     /// The spec of the pod template.
     pub pod_template: Option<Box<v1::PodSpec>>,
+    /// The hooks and the claims of the pods.
+    pub workload: Workload,
     /// Whether `podManagementPolicy` is `OrderedReady`, so that a pod is created only when all lower ones are Ready.
     is_ordered: bool,
     /// The names of the `volumeClaimTemplates`.
@@ -133,6 +136,7 @@ impl Reader<'_> {
                 credential,
                 tls,
             },
+            workload: Workload::from_spec(&serde_json::json!(spec)),
             is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
             times: own.iter().filter_map(|pod| Some((pod.uid()?, times(pod)))).collect(),
             pod_objects: own,
@@ -483,6 +487,7 @@ mod tests {
             is_ordered,
             claim_templates: Vec::new(),
             pod_template: None,
+            workload: Workload::from_spec(&json!({})),
         };
         let why = live(true, false).blocked_by_ordering(1).unwrap();
         insta::assert_snapshot!(why);

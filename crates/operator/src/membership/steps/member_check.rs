@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::ScaleTargetRef;
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_core::membership::{
-    Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
+    Clients, Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
 };
 use autoscaler_core::{Quantity, Reading, Replicas};
 use autoscaler_member_client::{CheckRequest, Found, Members, PromQlSource};
@@ -18,10 +19,10 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::PodSpec;
 use tokio::time::Instant;
 
-use super::credentials;
 use super::credentials::CredentialError;
+use super::gates::{self, Hold};
 use super::live_target::{ApiError, LiveTarget, Reader};
-use super::pod_warnings::{UnsafeProbe, leaving_hook};
+use super::{credentials, move_clients, probes};
 use crate::api_server::rbac::MissingBinding;
 use crate::clock::BootTime;
 use crate::context::Context;
@@ -55,6 +56,8 @@ pub(super) struct MemberCheck {
     pub trouble: Vec<String>,
     /// The result of each gate's PromQL query, by the name of the gate.
     pub gate_values: BTreeMap<String, Quantity>,
+    /// The built-in gates that are not open.
+    pub holds: Vec<Hold>,
     /// The message about a member that rejected the credential.
     pub rejection: Option<String>,
     /// An RBAC permission that the operator lacks, so that a part of the check could not run.
@@ -64,20 +67,19 @@ pub(super) struct MemberCheck {
 }
 
 impl MemberCheck {
-    /// Returns the examined member's liveness probe, if it fails during a leave.
-    pub(super) fn unsafe_probe(&self) -> Option<UnsafeProbe> {
+    /// Returns the cause and the remedy if the examined member's liveness probe fails during a leave.
+    pub(super) fn unsafe_liveness_probe(&self) -> Option<String> {
         self.pod_specs()
-            .find_map(|spec| UnsafeProbe::find(spec, &self.profile.compiled))
+            .find_map(|spec| probes::failing_liveness(spec, &self.profile.compiled))
     }
 
-    /// Returns the warning about the examined member's preStop hook, if it leaves the cluster.
-    pub(super) fn leaving_hook(&self) -> Option<String> {
-        self.pod_specs()
-            .find_map(|spec| leaving_hook(spec, &self.profile.compiled))
+    /// Returns a built-in gate, unless it is open or ignored.
+    pub(super) fn hold(&self, gate: BuiltInGate) -> Option<&Hold> {
+        self.holds.iter().find(|hold| hold.gate == gate)
     }
 
     /// Returns the spec of the examined member's pod, and the pod template, because a service mesh rewrites a pod's probes.
-    fn pod_specs(&self) -> impl Iterator<Item = &PodSpec> {
+    pub(super) fn pod_specs(&self) -> impl Iterator<Item = &PodSpec> {
         // The first pod stands in for one that has just left, or is about to join.
         let pod = self
             .live
@@ -152,6 +154,7 @@ pub(super) async fn check_members(
     let trouble = found.trouble.clone();
     let gate_values = found.gate_values.clone();
     let rejection = found.rejection.clone();
+    let backlog = found.backlog;
     let mut extra = extra?;
     let missing_permission = extra.missing_permission.take();
     let unreachable_nodes = extra.unreachable_nodes.clone().unwrap_or_default();
@@ -194,7 +197,8 @@ pub(super) async fn check_members(
         Some(aborted) if parts.began.duration_since(aborted) < gossip => seen.target.ordinals().next_back(),
         _ => None,
     };
-    Ok(MemberCheck {
+    let mut check = MemberCheck {
+        holds: Vec::new(),
         returning,
         pod_start,
         at,
@@ -209,7 +213,10 @@ pub(super) async fn check_members(
         rejection,
         missing_permission,
         unreachable_nodes,
-    })
+    };
+    gates::add(&mut check, backlog, parts.membership, &parts.snapshot.requests);
+    move_clients::add(&mut check, parts.membership, &parts.snapshot.requests, intent);
+    Ok(check)
 }
 
 /// Reads the target and the credential, and withholds the credential from new pods (M22).
@@ -351,6 +358,7 @@ fn world(request: &CheckRequest<'_>, live: &LiveTarget, found: Found, extra: Ext
         residue: found.residue,
         drained: found.drained,
         progress: found.progress,
+        clients: Clients::Moving,
         is_record_lost: extra.is_record_lost,
         wish,
     }

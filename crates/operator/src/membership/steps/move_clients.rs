@@ -1,155 +1,164 @@
 //! Runs the step `move` of a leave, which disconnects the member's clients a few at a time (M24).
 //!
-//! The state machine does not know this step. Each time that it allows the next step, the operator moves some clients
-//! instead. So whatever would hold or abort the next step also holds or aborts this one. A disconnect needs no undo and
-//! is harmless if it arrives late, so it is not stored first, and neither an abort nor a new leader waits for it.
+//! The state machine decides when clients may move. A disconnect needs no undo and is harmless if it arrives late, so it
+//! is not stored first, and neither an abort nor a new leader waits for it.
 
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_api::profile::MoveClients;
-use autoscaler_core::membership::{Effect, Leave, Operation, Step, Then, Work};
+use autoscaler_core::membership::{Clients, Leave, Operation, Work};
 use autoscaler_member_client::{Compiled, RebalanceMember};
 
 use super::conditions;
 use super::disconnect::{ROUND, disconnect_some};
+use super::gates::Hold;
 use super::member_check::MemberCheck;
 use super::progress::{Progress, Stage};
 use super::waits::Described;
 use crate::api_server::events::EventNote;
+use crate::api_server::snapshot::Requests;
 use crate::context::Context;
 use crate::membership::state::MembershipState;
 use crate::membership::state::client_move::ClientMove;
+use crate::membership::state::intent::Intent;
 use crate::membership::state::parts::MembershipParts;
 
 /// The interval at which the status shows the progress.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(10);
-/// The number of clients that may remain for the next step without a warning.
-const FEW_CLIENTS: u32 = 100;
+/// The time for which CPU and memory still show the cost of moving clients.
+const USAGE_LAG: Duration = Duration::from_mins(1);
 
-/// Restarts `totalSeconds` when a leave passes its gates after a long wait, which would have used up this step's time.
-/// With an unsafe liveness probe, any wait counts, because the time until the restart begins with the drain.
-pub(super) fn restart_time_after_gates(before: &Operation, after: &mut Operation, check: &MemberCheck) {
+/// Adds the state of the step to a check that has its gates.
+pub(super) fn add(check: &mut MemberCheck, membership: &MembershipState, requests: &Requests, intent: &Intent) {
     let profile = &check.profile.compiled;
-    let has_passed_gates = before.work == Work::Leave(Leave::Gating) && after.work != before.work;
-    let has_waited = check.now.duration_since(before.started) > profile.machine().times.stall.duration();
-    if has_passed_gates && (has_waited || check.unsafe_probe().is_some()) && profile.move_clients().is_some() {
-        after.started = check.now;
+    // Under such a probe, a leave begins only if the user ignores its gate. The member would restart during this step.
+    if check.unsafe_liveness_probe().is_some() {
+        check.world.clients = Clients::Moved;
+        return;
     }
+    let (Some(state), Some(settings)) = (&membership.execution.client_move, profile.move_clients()) else {
+        return;
+    };
+    // A decision that needs the member still pauses the step, but does not count toward an abort yet (M5).
+    if intent.uses_resources && state.disconnects.count > 0 && check.at.since(state.disconnects.last) < USAGE_LAG {
+        check.world.wish.is_new = false;
+    }
+    // The wait also follows the last disconnect, so that its client is back before the next step moves the sessions.
+    let wait = if state.had_no_clients() {
+        0
+    } else {
+        settings.wait_seconds
+    };
+    let Ok(seconds_after_wait) = u32::try_from(state.rounds_without_progress - wait) else {
+        return;
+    };
+    check.world.clients = if state.remaining != Some(0) && !requests.ignores(BuiltInGate::Clients) {
+        let why = format!(
+            "the step move has stalled ({}), and the next step would lose messages of those clients: disconnect them, or \
+             give them IDs that can be moved",
+            state.describe()
+        );
+        check.holds.insert(0, Hold::closed(BuiltInGate::Clients, &why));
+        Clients::Stalled
+    } else if check.hold(BuiltInGate::Backlog).is_none() {
+        Clients::Moved
+    } else if seconds_after_wait < profile.machine().times.stall.get() {
+        Clients::Moving
+    } else {
+        Clients::Stalled
+    };
 }
 
-/// Returns the index of the drain step that follows `move`, if the operation has reached it but not yet sent it.
-fn postponed_step(operation: &Operation, profile: &Compiled) -> Option<usize> {
-    let Work::Leave(Leave::Draining { step, committed: false }) = operation.work else {
-        return None;
-    };
-    let is_next = operation.plan.steps.get(step)?.name == profile.move_clients()?.before;
-    (is_next && operation.attempt.is_none()).then_some(step)
+/// Returns the gate at which the step has stalled, if it has.
+pub(super) fn stalled_at(check: &MemberCheck) -> Option<&Hold> {
+    let hold = check.hold(BuiltInGate::Clients).or(check.hold(BuiltInGate::Backlog))?;
+    (check.world.clients == Clients::Stalled).then_some(hold)
 }
 
 /// Returns a copy of the operation for messages, in which the current step has the name `move` while clients are moved.
 pub(super) fn as_shown(operation: &Operation, profile: &Compiled) -> Operation {
     let mut shown = operation.clone();
-    if let Some(step) = postponed_step(operation, profile) {
+    if let Work::Leave(Leave::Draining { step, .. }) = operation.work
+        && operation.is_moving_clients(profile.machine())
+    {
         "move".clone_into(&mut shown.plan.steps[step].name);
     }
     shown
 }
 
-/// Moves some clients in place of the state machine's `next` step. Returns `None` if that step is to be taken.
+/// Moves some clients, for an operation that waits for that.
 pub(super) async fn advance(
     context: &Context,
     parts: &mut MembershipParts<'_>,
     check: &MemberCheck,
-    before: &Operation,
-    next: &Step,
+    operation: &Operation,
 ) -> Option<Progress> {
     let profile = &check.profile.compiled;
-    let step = postponed_step(before, profile)?;
-    if next.then != Then::Act(Effect::Drain(step)) {
-        return None;
-    }
     let settings = profile.move_clients()?;
     let cluster = &check.live.cluster;
-    let pod = cluster.pods.iter().find(|pod| pod.ordinal == before.member.ordinal)?;
+    let pod = cluster
+        .pods
+        .iter()
+        .find(|pod| pod.ordinal == operation.member.ordinal)?;
     let member = RebalanceMember { profile, cluster, pod };
     // An edit may be a pause, which only the next evaluation turns into an abort.
     let is_edited = !parts.membership.evaluation.intent.as_ref()?.is_current(parts.snapshot);
     let state = parts.membership.execution.continue_client_move();
-    let is_overdue = check.now.duration_since(before.started) >= profile.machine().times.total.duration() / 2;
-    // The wait also follows the last disconnect, so that its client is back before the next step moves the sessions.
-    if is_overdue
-        || state.is_out_of_time
-        || state.had_no_clients()
-        || state.rounds_without_progress >= settings.wait_seconds
-    {
-        return None;
-    }
-
-    let mut operation = before.having_seen(&next.operation);
-    // The profile's `progress` would change with every round, and each change is a status write.
-    operation.progress = before.progress;
     let now = context.clock.boot();
     if !is_edited && now >= state.disconnects.next_round {
-        let elapsed = check.now.duration_since(before.started).as_secs();
-        let seconds_left = check.unsafe_probe().map(|probe| probe.seconds_for_move - elapsed);
-        state.error = round(context, member, settings, seconds_left, state).await.err();
-        if state.is_out_of_time || state.had_no_clients() {
-            return None;
-        }
+        state.error = round(context, member, settings, state).await.err();
         if now >= state.next_message {
             state.next_message = now.plus(MESSAGE_INTERVAL);
-            state.message = Some(state.describe());
-            // Otherwise, once the step has taken `stallSeconds`, one late response would abort the leave.
-            operation.since = check.now;
+            state.message = Some(match check.hold(BuiltInGate::Backlog) {
+                Some(hold) if state.remaining == Some(0) && state.rounds_without_progress >= settings.wait_seconds => {
+                    hold.message.clone()
+                }
+                Some(_) | None => state.describe(),
+            });
         }
     }
 
-    let shown = as_shown(&operation, profile);
     let progress = state
         .message
         .clone()
         .map(|sentence| Described { reason: None, sentence });
-    let activity = conditions::activity(&shown, progress, &parts.snapshot.requests);
+    let activity = conditions::activity(&as_shown(operation, profile), progress, &parts.snapshot.requests);
     if !is_edited {
         let due = state.disconnects.next_round;
         parts.membership.checks.due = Some(due);
     }
     parts.membership.current.set(operation.clone());
-    Some(Progress::new(Stage::Postponed(operation), activity))
+    Some(Progress::new(Stage::Postponed(operation.clone()), activity))
 }
 
-/// Counts the member's connections, and disconnects some of its clients if all can be moved in the `seconds_left`.
+/// Counts the member's connections, and disconnects some of its clients.
 async fn round(
     context: &Context,
     member: RebalanceMember<'_>,
     settings: &MoveClients,
-    seconds_left: Option<i64>,
     state: &mut ClientMove,
 ) -> Result<(), String> {
     state.disconnects.next_round = context.clock.boot().plus(ROUND);
     state.rounds_without_progress += 1;
-    let count = context.members.connections(member).await;
-    if let Ok(count) = count
-        && state.remaining.is_none_or(|before| count < before)
-    {
+    let count = context.members.connections(member).await?;
+    if state.remaining.is_none_or(|before| count < before) {
         state.remaining = Some(count);
         state.rounds_without_progress = 0;
     }
-    let rate = settings.clients_per_second.unsigned_abs();
-    let moving = state.remaining.unwrap_or(0).div_ceil(rate);
-    let needed = i64::from(moving) + i64::from(settings.wait_seconds - state.rounds_without_progress);
-    state.is_out_of_time = seconds_left.is_some_and(|left| needed > left);
-    if count? > 0 && !state.is_out_of_time {
+    if count > 0 {
+        let rate = settings.clients_per_second.unsigned_abs();
         disconnect_some(context, member, rate.into(), &mut state.disconnects).await?;
     }
     Ok(())
 }
 
-/// Ends the step once the operation has gone past it. Returns an event if clients remained for the next step.
+/// Ends the step once the operation has gone past it. Returns an event if clients remained for the next step, which the
+/// user has allowed.
 pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> Option<EventNote> {
     let operation = membership.current.get()?;
-    if postponed_step(operation, &check.profile.compiled).is_some() {
+    if operation.is_moving_clients(check.profile.compiled.machine()) {
         return None;
     }
     let goes_on = matches!(operation.work, Work::Leave(Leave::Draining { .. }));
@@ -157,20 +166,9 @@ pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> O
     if !goes_on || state.remaining == Some(0) {
         return None;
     }
-    if state.is_out_of_time
-        && let Some(probe) = check.unsafe_probe()
-    {
-        let message = format!(
-            "the operator has stopped moving clients early: {}; {}",
-            state.describe(),
-            probe.warning
-        );
-        return Some(EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, message));
-    }
     let message = format!(
         "the operator has stopped moving clients, and the leave goes on: {}",
         state.describe()
     );
-    let is_warning = state.remaining.is_none_or(|count| count > FEW_CLIENTS);
-    Some(EventNote::operation(reason::OPERATION_ADVANCED, is_warning, message))
+    Some(EventNote::operation(reason::OPERATION_ADVANCED, false, message))
 }

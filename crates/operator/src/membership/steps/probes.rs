@@ -1,87 +1,61 @@
-//! Warns of pod settings that break a leave: a liveness probe that would restart the member, and a preStop hook (M24).
+//! Finds the probes that break a leave: a liveness probe that fails during it, and a readiness probe that does not (M25).
 
 use autoscaler_api::profile::FailingProbes;
 use autoscaler_member_client::Compiled;
 use k8s_openapi::api::core::v1::{Container, PodSpec, Probe};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-/// The seconds that the steps after `move` get before the container could restart.
-const MARGIN: i64 = 30;
-
-/// A liveness probe that would restart the member's container before the longest step `move` has ended.
-#[derive(Debug)]
-pub(super) struct UnsafeProbe {
-    /// The seconds from the start of the drain within which `move` must end.
-    pub seconds_for_move: i64,
-    /// The cause and the remedy.
-    pub warning: String,
+/// Returns the cause and the remedy if a liveness probe would restart a leaving member.
+pub(super) fn failing_liveness(pod: &PodSpec, profile: &Compiled) -> Option<String> {
+    let failing = profile.move_clients()?.failing_probes.as_ref()?;
+    let total = i64::from(profile.machine().times.total.get());
+    let mut containers = member_containers(pod, profile).iter();
+    containers.find_map(|container| restart_warning(container, failing, total))
 }
 
-impl UnsafeProbe {
-    pub(super) fn find(pod: &PodSpec, profile: &Compiled) -> Option<Self> {
-        let failing = profile.move_clients()?.failing_probes.as_ref()?;
-        let total = i64::from(profile.machine().times.total.get());
-        member_containers(pod, profile)
-            .iter()
-            .find_map(|container| Self::of(container, failing, total))
+/// Describes a container's liveness probe, if it fails during a leave and does not outlast half of `total_seconds`.
+fn restart_warning(container: &Container, failing: &FailingProbes, total_seconds: i64) -> Option<String> {
+    let probe = container.liveness_probe.as_ref()?;
+    let target = failing_target(probe, container, failing)?;
+    let period = i64::from(probe.period_seconds.unwrap_or(10).max(1));
+    // The first failure can come at once.
+    let restarts_after = period * (i64::from(probe.failure_threshold.unwrap_or(3)) - 1);
+    if restarts_after >= total_seconds / 2 {
+        return None;
     }
-
-    fn of(container: &Container, failing: &FailingProbes, total_seconds: i64) -> Option<Self> {
-        let probe = container.liveness_probe.as_ref()?;
-        let target = failing_path(probe, failing).or_else(|| failing_port(probe, container, failing))?;
-        let period = i64::from(probe.period_seconds.unwrap_or(10).max(1));
-        // The first failure can come at once.
-        let restarts_after = period * (i64::from(probe.failure_threshold.unwrap_or(3)) - 1);
-        let needed = total_seconds / 2 + MARGIN;
-        if restarts_after >= needed {
-            return None;
-        }
-        let threshold = total_seconds.max(needed + 2 * period) / period;
-        let other_path = match &failing.safe_path {
-            Some(path) => format!(", or probe {path} if your version serves it"),
-            None => String::new(),
-        };
-        Some(Self {
-            seconds_for_move: restarts_after - MARGIN,
-            warning: format!(
-                "the liveness probe on {target} can restart container {} after {restarts_after} s of a leave, so clients \
-                 may be disconnected all at once, and a longer drain can lose data: set its failureThreshold to {threshold}{other_path}",
-                container.name
-            ),
-        })
-    }
+    let threshold = total_seconds.max(total_seconds / 2 + 2 * period) / period;
+    let other_path = match &failing.safe_path {
+        Some(path) => format!(", or probe {path} if your version serves it"),
+        None => String::new(),
+    };
+    Some(format!(
+        "the liveness probe on {target} can restart container {} after {restarts_after} s of a leave, which disconnects \
+         all its clients at once and loses data: set its failureThreshold to {threshold}{other_path}",
+        container.name
+    ))
 }
 
-/// Returns the warning about a preStop hook that removes the member from its cluster.
-///
-/// The hook matches if it contains the last two segments of the commit's path, such as `cluster leave` for
-/// `/api/v1/cluster/leave`.
-pub(super) fn leaving_hook(pod: &PodSpec, profile: &Compiled) -> Option<String> {
-    let commit = profile
-        .spec()
-        .drain
-        .iter()
-        .flatten()
-        .find(|step| step.commits == Some(true))?;
-    let mut segments = commit.act.http.path.rsplit('/').filter(|it| !it.is_empty());
-    let (verb, object) = (segments.next()?, segments.next()?);
-    for container in &pod.containers {
-        let Some(hook) = container.lifecycle.as_ref().and_then(|it| it.pre_stop.as_ref()) else {
-            continue;
-        };
-        let arguments = hook.exec.iter().flat_map(|exec| exec.command.iter().flatten());
-        let texts = arguments.chain(hook.http_get.iter().flat_map(|http| &http.path));
-        let words = texts.flat_map(|text| text.split(|it: char| !it.is_ascii_alphanumeric()));
-        let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-        if words.windows(2).any(|pair| pair == [object, verb]) {
-            return Some(format!(
-                "the preStop hook of container {} runs {object} {verb}, so a member also leaves at each restart or \
-                 eviction, without the operator's checks, and may not rejoin: remove that hook",
-                container.name
-            ));
-        }
+/// Returns the cause and the remedy unless one of the specs has a readiness probe that is known to fail during a leave.
+pub(super) fn passing_readiness<'a>(pods: impl Iterator<Item = &'a PodSpec>, profile: &Compiled) -> Option<String> {
+    let failing = profile.move_clients()?.failing_probes.as_ref()?;
+    let mut containers = pods.flat_map(|pod| member_containers(pod, profile));
+    let fails = |it: &Container| failing_target(it.readiness_probe.as_ref()?, it, failing);
+    if containers.any(|container| fails(container).is_some()) {
+        return None;
     }
-    None
+    let advised = match failing.ports.first() {
+        Some(port) => format!("TCP port {port}"),
+        None => failing.paths.first()?.clone(),
+    };
+    Some(format!(
+        "no readiness probe fails during a leave, so the Service keeps sending clients to a member that refuses them, and \
+         they stay offline for minutes: probe {advised} for readiness"
+    ))
+}
+
+/// Returns the path or the port of a probe, if it fails during a leave.
+fn failing_target(probe: &Probe, container: &Container, failing: &FailingProbes) -> Option<String> {
+    failing_path(probe, failing).or_else(|| failing_port(probe, container, failing))
 }
 
 /// Returns the container with the profile's name for it, or else the one with its port, or else all containers.
@@ -147,9 +121,9 @@ mod tests {
 
     use super::*;
 
-    fn find(containers: &Value) -> Option<UnsafeProbe> {
+    fn find(containers: &Value) -> Option<String> {
         let pod = serde_json::from_value(json!({"containers": containers})).unwrap();
-        UnsafeProbe::find(&pod, &built_in("vernemq").unwrap())
+        failing_liveness(&pod, &built_in("vernemq").unwrap())
     }
 
     #[rstest]
@@ -166,29 +140,16 @@ mod tests {
     #[case(json!({"exec": {"command": ["curl", "localhost:8888/health/ping"]}}), false)]
     #[case(json!({"exec": {"command": ["/health"]}}), false)]
     #[case(json!({"exec": {"command": ["nc", "-z", "localhost", "1883"]}}), true)]
-    fn m24_only_a_probe_that_needs_the_mqtt_listeners_is_unsafe(#[case] probe: Value, #[case] is_unsafe: bool) {
+    fn m25_only_a_probe_that_needs_the_mqtt_listeners_fails(#[case] probe: Value, #[case] is_unsafe: bool) {
         let ports = json!([{"name": "mqtt", "containerPort": 11883}, {"name": "tls", "containerPort": 8883}]);
         let container = json!({"name": "other", "ports": ports, "livenessProbe": probe});
         assert_eq!(find(&json!([container])).is_some(), is_unsafe);
+        let pod = json!({"containers": [{"name": "other", "ports": ports, "readinessProbe": probe}]});
+        let pod: PodSpec = serde_json::from_value(pod).unwrap();
+        let passes = passing_readiness([&pod].into_iter(), &built_in("vernemq").unwrap());
+        assert_eq!(passes.is_none(), is_unsafe);
         assert!(find(&json!([container, {"name": "vernemq", "readinessProbe": probe}])).is_none());
         assert!(find(&json!([container, {"name": "broker", "ports": [{"containerPort": 8888}]}])).is_none());
-    }
-
-    #[rstest]
-    #[case("vernemq", json!({"exec": {"command": ["/bin/bash", "-c", "vmq-admin cluster leave node=$NODE -k"]}}), true)]
-    #[case("vernemq", json!({"exec": {"command": ["/vernemq/bin/vmq-admin", "cluster", "leave"]}}), true)]
-    #[case("vernemq", json!({"httpGet": {"path": "/api/v1/cluster/leave?node=a", "port": 8888}}), true)]
-    #[case("vernemq", json!({"exec": {"command": ["sh", "-c", "vmq-admin cluster show; sleep 5"]}}), false)]
-    #[case("vernemq", json!({"sleep": {"seconds": 5}}), false)]
-    #[case("etcd", json!({"exec": {"command": ["sh", "-c", "etcdctl member  remove $ID"]}}), true)]
-    fn m24_only_a_hook_that_leaves_the_cluster_is_unsafe(
-        #[case] profile: &str,
-        #[case] hook: Value,
-        #[case] is_unsafe: bool,
-    ) {
-        let pod = json!({"containers": [{"name": "broker", "lifecycle": {"preStop": hook}}]});
-        let warning = leaving_hook(&serde_json::from_value(pod).unwrap(), &built_in(profile).unwrap());
-        assert_eq!(warning.is_some(), is_unsafe, "{warning:?}");
     }
 
     #[rstest]
@@ -201,9 +162,9 @@ mod tests {
         let with = |threshold: u32| {
             let probe = json!({"tcpSocket": {"port": 1883}, "periodSeconds": period, "failureThreshold": threshold});
             let container = serde_json::from_value(json!({"name": "vernemq", "livenessProbe": probe})).unwrap();
-            UnsafeProbe::of(&container, failing, total)
+            restart_warning(&container, failing, total)
         };
-        let warning = with(1).unwrap().warning;
+        let warning = with(1).unwrap();
         let advised = warning.rsplit([' ', ',']).find_map(|word| word.parse().ok());
         assert!(with(advised.unwrap()).is_none());
     }

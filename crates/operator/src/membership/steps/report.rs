@@ -1,6 +1,7 @@
 //! Builds the report of a membership check from what its steps have returned.
 
 use autoscaler_api::conditions::{ConditionStatus, ConditionType, Verdict, reason};
+use autoscaler_api::gates::BuiltInGate;
 use autoscaler_core::membership::{Ended, Join, Wait, Work};
 
 use super::live_target::ApiError;
@@ -67,9 +68,20 @@ pub(super) fn of_check(
     let mut report = build(healthy, progress.activity, progress.event, progress.outcome);
     report.events.extend(progress.unmoved_clients);
 
-    let probe = check.unsafe_probe().map(|probe| probe.warning);
+    for gate in [BuiltInGate::ReadinessProbe, BuiltInGate::VolumeClaims] {
+        if let Some(hold) = check.hold(gate) {
+            report.healthy.message = format!("{}; {}", report.healthy.message, hold.message);
+        }
+    }
+    let probe = check.hold(BuiltInGate::LivenessProbe).map(|hold| hold.message.clone());
+    let hook = check.profile.compiled.spec().leave_in_hook(&check.live.workload).map(|command| {
+        format!(
+            "a preStop hook runs {command}, so a member also leaves at each restart or eviction, without the operator's \
+             checks, and may not rejoin: remove that hook"
+        )
+    });
     let last = membership.report.as_ref();
-    for warning in probe.into_iter().chain(check.leaving_hook()) {
+    for warning in probe.into_iter().chain(hook) {
         report.healthy.message = format!("{}; {warning}", report.healthy.message);
         if !last.is_some_and(|last| last.pod_warnings.contains(&warning)) {
             let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, warning.clone());

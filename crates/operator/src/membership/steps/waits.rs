@@ -24,6 +24,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
     let mut reason = reason_of(wait);
     let general = explain::wait(operation, wait);
     let remaining = operation.progress.map(|progress| progress.value);
+    let is_needed = operation.looks.turned > 0 || operation.is_moving_clients(check.profile.compiled.machine());
     let sentence = match wait {
         Wait::NodeLost if check.missing_permission.is_some() => {
             reason = None;
@@ -52,6 +53,9 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
             parts.extend(check.trouble.clone());
             parts.join("; ")
         }
+        Wait::Gate(gate) if let Some(hold) = gate.parse().ok().and_then(|gate| check.hold(gate)) => {
+            [vec![format!("{general}: {}", hold.message)], check.trouble.clone()].concat().join("; ")
+        }
         Wait::Gate(gate) if let Some(value) = check.gate_values.get(gate) => {
             let mut gates = check.profile.compiled.spec().gates.iter().flatten();
             let expression = gates.find(|it| it.name == *gate).map_or("", |it| &it.ask.expr);
@@ -59,7 +63,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
         }
         // Append the errors of failed requests, because `MembershipHealthy` does not report those that block a gate.
         Wait::Gate(_) | Wait::Agreement => [vec![general], check.trouble.clone()].concat().join("; "),
-        Wait::Step(_) | Wait::Proof if operation.can_abort() && operation.looks.turned > 0 => {
+        Wait::Step(_) | Wait::Proof if operation.can_abort() && is_needed => {
             "the last decision needs the member, so the leave does not commit until the next decision, which aborts or confirms the leave".to_owned()
         }
         Wait::Step(_) | Wait::Stalled(_) | Wait::Proof => match (operation.work, remaining) {

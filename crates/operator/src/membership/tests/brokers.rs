@@ -40,6 +40,8 @@ struct State {
     #[expect(clippy::option_option, reason = "the progress can be unknown")]
     stuck_at: Option<Option<i64>>,
     checks: u32,
+    /// The messages that wait on the examined member.
+    backlog: i64,
     act_delay: Duration,
     /// The pods that fail to join the cluster.
     lost: BTreeSet<u32>,
@@ -66,6 +68,11 @@ impl Brokers {
 
     pub(super) fn members(&self) -> Vec<u32> {
         self.state.lock().unwrap().members.iter().copied().collect()
+    }
+
+    /// Queues a message for an offline session.
+    pub(super) fn queue_message(&self) {
+        self.state.lock().unwrap().backlog += 1;
     }
 
     /// Keeps the second step from finishing. A `progress` of `None` stands for a late response.
@@ -198,6 +205,7 @@ impl Brokers {
             drained,
             // Each session has one message.
             progress: state.stuck_at.unwrap_or((!is_stopped).then_some(sessions)),
+            backlog: (!is_stopped).then_some(state.backlog),
             trouble: Vec::new(),
             rejection: None,
         };

@@ -42,6 +42,8 @@ pub(super) struct TestCluster {
     is_watch_silent: bool,
     /// `cooldown.scaleDownSeconds`.
     pub(super) cooldown: Seconds,
+    /// Whether the decisions stand for a metric of CPU or memory.
+    pub(super) uses_resources: bool,
     /// The node of every pod.
     pub(super) node: Option<&'static str>,
     /// The containers in the spec of every pod.
@@ -90,6 +92,9 @@ impl TestCluster {
         let brokers = Brokers::new(&server, replicas);
         let context = context(&server, &brokers, 1);
         server.put("web", "StatefulSet", &json!({"membership": {"profileName": profile}}));
+        // Otherwise each leave would begin with half a minute of watching. `gates.rs` tests that.
+        let ignored = json!({"metricautoscaler.dev/ignore-gates": "backlog"});
+        server.edit("web", |object| object["metadata"]["annotations"] = ignored);
         server.serve(&stateful_set("web"), target(replicas));
         let none = json!({"metadata": {}, "items": []});
         server.serve("/apis/policy/v1/namespaces/default/poddisruptionbudgets", none);
@@ -104,8 +109,9 @@ impl TestCluster {
             turns: 0,
             is_watch_silent: false,
             cooldown: Seconds::ZERO,
+            uses_resources: false,
             node: Some("node"),
-            containers: json!([]),
+            containers: json!([{"name": "vernemq", "readinessProbe": {"tcpSocket": {"port": 1883}}}]),
             started: BTreeMap::new(),
         };
         cluster.control();
@@ -369,7 +375,7 @@ impl TestCluster {
     pub(super) fn annotate(&self, name: &str, value: &str) {
         let name = format!("metricautoscaler.dev/{name}");
         self.server
-            .edit("web", |object| object["metadata"]["annotations"] = json!({name: value}));
+            .edit("web", |object| object["metadata"]["annotations"][name] = json!(value));
     }
 
     /// Sets the target's replicas, as a user would.
@@ -467,6 +473,7 @@ fn target(replicas: u32) -> Value {
             "replicas": replicas, "serviceName": "web", "selector": {"matchLabels": {"app": "web"}},
             "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": []}},
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {}}],
+            "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"},
         },
         "status": {"observedGeneration": 1, "currentRevision": "a", "updateRevision": "a", "replicas": replicas},
     })

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use autoscaler_core::membership::Stop;
 use rstest::rstest;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::clients::Clients;
@@ -13,7 +12,7 @@ use super::cluster::{TestCluster, WOULD_COMMIT, in_phase};
 
 impl TestCluster {
     /// Returns three members, the last of which has this many clients and has reached the step `move`.
-    async fn moving(clients: u32) -> Self {
+    pub(super) async fn moving(clients: u32) -> Self {
         let mut cluster = Self::new(3);
         cluster.clients().add(2, clients);
         cluster.until(2, in_phase(WOULD_COMMIT)).await;
@@ -21,7 +20,7 @@ impl TestCluster {
     }
 
     /// Runs to the end of the leave, which must not be aborted. Returns the seconds until its commit.
-    async fn finish_leave(&mut self) -> u64 {
+    pub(super) async fn finish_leave(&mut self) -> u64 {
         let began = Instant::now();
         self.until(2, |current| !in_phase(WOULD_COMMIT)(current)).await;
         let seconds = began.elapsed().as_secs();
@@ -32,71 +31,68 @@ impl TestCluster {
 }
 
 #[rstest]
-#[case::no_clients(0, |_: &mut Clients| (), 0, 1)]
-#[case::all_can_move(320, |_: &mut Clients| (), 0, 42)]
-#[case::none_reconnects(320, |it: &mut Clients| it.lost = 10, 0, 42)]
-#[case::some_cannot_move(320, |it: &mut Clients| it.unmovable = 5, 5, 42)]
-#[case::listing_fails(320, |it: &mut Clients| it.listed = Some(Err("timeout".to_owned())), 320, 32)]
+#[case::no_clients(0, |_: &mut Clients| (), 2)]
+#[case::all_can_move(320, |_: &mut Clients| (), 42)]
+#[case::none_reconnects(320, |it: &mut Clients| it.lost = 10, 42)]
 #[tokio::test(start_paused = true)]
-async fn m24_clients_move_at_the_limited_rate_and_the_commit_follows_in_any_case(
+async fn m24_clients_move_at_the_limited_rate_before_the_commit(
     #[case] clients: u32,
     #[case] change: fn(&mut Clients),
-    #[case] remaining: u32,
     #[case] seconds: u64,
 ) {
     let mut cluster = TestCluster::moving(clients).await;
     change(&mut cluster.clients());
     assert_eq!(cluster.finish_leave().await, seconds);
-    assert_eq!(cluster.clients().count(2), remaining);
+    assert_eq!(cluster.clients().count(2), 0);
     let times = cluster.clients().disconnects.clone();
-    assert_eq!(times.len(), (clients - remaining) as usize);
+    assert_eq!(times.len(), clients as usize);
     assert!(times.windows(33).all(|it| it[32] - it[0] >= Duration::from_secs(1)));
     let events = format!("{:?}", cluster.server.events());
-    assert_eq!(events.contains("Warning"), remaining > 100, "{events}");
-    assert_eq!(
+    assert!(!events.contains("Warning") && !events.contains("goes on"), "{events}");
+}
+
+#[rstest]
+#[case::some_cannot_move(|it: &mut Clients| it.unmovable = 5, 5)]
+#[case::listing_fails(|it: &mut Clients| it.listed = Some(Err("timeout".to_owned())), 320)]
+#[tokio::test(start_paused = true)]
+async fn m24_stalled_step_aborts_the_leave_unless_its_gate_is_ignored(
+    #[case] change: fn(&mut Clients),
+    #[case] remaining: u32,
+) {
+    let mut cluster = TestCluster::moving(320).await;
+    change(&mut cluster.clients());
+    cluster.run_for(2, 60).await;
+    assert_eq!((cluster.members(), cluster.excluded()), (vec![0, 1, 2], vec![]));
+    let (reason, message) = cluster.condition("MembershipStable");
+    assert_eq!(reason, "BackingOff");
+    for part in [
+        &format!("stalled ({remaining} clients remain"),
+        "add clients to the annotation",
+    ] {
+        assert!(message.contains(part), "{message}");
+    }
+
+    cluster.annotate("ignore-gates", "backlog, clients");
+    cluster.until_steady(2).await;
+    let events = format!("{:?}", cluster.server.events());
+    assert!(
         events.contains(&format!("goes on: {remaining} clients remain")),
-        remaining > 0,
         "{events}"
     );
 }
 
-#[rstest]
-#[case::old_charts(3, 150, 150, 2)]
-#[case::no_clients(3, 0, 0, 1)]
-#[case::time_for_few(10, 320, 0, 1)]
-#[case::no_time_for_many(10, 1_500, 1_500, 2)]
-#[case::advised_threshold(360, 320, 0, 0)]
+/// With slow checks, these clients take longer than `totalSeconds`.
 #[tokio::test(start_paused = true)]
-async fn m24_step_is_left_out_only_if_the_liveness_probe_would_fail_first(
-    #[case] threshold: u64,
-    #[case] clients: u32,
-    #[case] remaining: u32,
-    #[case] warnings: usize,
-) {
-    let mut cluster = TestCluster::new(3);
-    let probe = json!({"httpGet": {"path": "/health", "port": 8888}, "failureThreshold": threshold});
-    cluster.containers = json!([{"name": "vernemq", "livenessProbe": probe}]);
-    cluster.clients().add(2, clients);
-    // The probe does not fail while the leave waits at its gates.
-    cluster.prevent_join(1);
-    cluster.run_for(2, 100).await;
-    cluster.join_after_next_check(1);
-    cluster.until(2, in_phase(WOULD_COMMIT)).await;
-    assert!(cluster.finish_leave().await < 10 * (threshold - 2));
-    assert_eq!(cluster.clients().count(2), remaining);
-    let events = format!("{:?}", cluster.server.events());
-    assert_eq!(events.matches("UnsafeLivenessProbe").count(), warnings, "{events}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn m24_step_that_keeps_making_progress_ends_after_half_of_the_total_time() {
-    let mut cluster = TestCluster::moving(4_000).await;
+async fn m24_step_goes_on_for_as_long_as_the_connections_fall() {
+    let mut cluster = TestCluster::moving(7_000).await;
     cluster.delay_checks(Duration::from_secs(19));
-    cluster.run_for(2, 89).await;
+    cluster.run_for(2, 200).await;
+    assert!(cluster.clients().count(2) > 0 && cluster.stable().contains("step move"));
     cluster.delay_checks(Duration::ZERO);
-    let seconds = 89 * 20 + cluster.finish_leave().await;
-    assert!((1_790..=1_800).contains(&seconds), "{seconds}");
-    assert!(cluster.clients().count(2) > 0);
+    cluster.finish_leave().await;
+    assert_eq!(cluster.clients().count(2), 0);
+    let events = format!("{:?}", cluster.server.events());
+    assert!(!events.contains("Warning"), "{events}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -184,4 +180,22 @@ async fn m24_pause_stops_the_disconnects_before_the_evaluation_that_aborts_the_l
         cluster.run_membership_check().await;
     }
     assert_eq!((cluster.disconnects(), cluster.excluded()), (96, vec![]));
+}
+
+#[rstest]
+#[case::only_the_cost_of_moving(50, false)]
+#[case::load_has_returned(70, true)]
+#[tokio::test(start_paused = true)]
+async fn m5_cpu_aborts_a_leave_only_after_the_step_has_paused_for_a_minute(#[case] seconds: u32, #[case] aborts: bool) {
+    let mut cluster = TestCluster::moving(1_000).await;
+    cluster.uses_resources = true;
+    cluster.run_for(2, 3).await;
+    let before = cluster.disconnects();
+    cluster.run_for(3, seconds).await;
+    assert_eq!(cluster.disconnects(), before);
+    assert_eq!(cluster.server.done().contains(&"act Undo(0)".to_owned()), aborts);
+    if !aborts {
+        assert!(cluster.stable().contains("the last decision needs the member"));
+        cluster.finish_leave().await;
+    }
 }

@@ -42,7 +42,7 @@ pub(crate) struct ConditionChange {
     pub reason: String,
     /// The new message.
     pub message: String,
-    /// Whether the new status is the healthy one for this type.
+    /// Whether the new status is the healthy one for this type, and no gate holds a scale-down.
     pub good: bool,
     /// Whether the change causes an event.
     pub causes_event: bool,
@@ -61,7 +61,7 @@ impl ConditionChange {
                 condition: of.as_str(),
                 reason: condition.reason.clone(),
                 message: condition.message.clone(),
-                good: condition.status == of.good().as_str(),
+                good: condition.status == of.good().as_str() && condition.reason != reason::SHRINK_HELD,
                 causes_event: causes_event(of, condition, ready),
             })
         };
@@ -70,7 +70,7 @@ impl ConditionChange {
 }
 
 /// Returns whether a change to this condition causes an event. Events are sent for any change of `Ready`, for a failed
-/// scale write, for a manifest's 0, and for a metric that blocks scaling down while `Ready` is True. A successful scale
+/// scale write, for a manifest's 0, for a missing `membership`, and for a metric that blocks scaling down while `Ready` is True. A successful scale
 /// write has its own event. Other limits cause none, because they vary with the load.
 fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Condition>) -> bool {
     match of {
@@ -78,7 +78,11 @@ fn causes_event(of: ConditionType, condition: &Condition, ready: Option<&Conditi
         // The reason `NotProbed` causes no event, because it usually ends at the next membership check.
         ConditionType::MembershipHealthy => condition.reason != reason::NOT_PROBED,
         ConditionType::AbleToScale => condition.reason == reason::FAILED_UPDATE_SCALE,
-        ConditionType::ScalingLimited if condition.reason == reason::ZERO_REPLICAS_APPLIED => true,
+        ConditionType::ScalingLimited
+            if [reason::ZERO_REPLICAS_APPLIED, reason::SHRINK_HELD].contains(&condition.reason.as_str()) =>
+        {
+            true
+        }
         ConditionType::ScalingLimited => {
             ready.is_some_and(|ready| ready.status == ConditionStatus::True.as_str())
                 && LIMITED_BY_METRIC.contains(&condition.reason.as_str())
@@ -140,9 +144,12 @@ fn ready(decided: &Decided, summary: &Summary) -> Verdict {
         return Verdict::new(reason::CONTENDED, message.clone());
     }
     let decision = &decided.decision;
-    let unless_suspicious = |reason, message| {
+    let unless_flawed = |reason, message| {
         if decided.seen.spec.has_likely_mistake {
             return Verdict::new(reason, QUERY_LOOKS_WRONG);
+        }
+        if let Some(profile) = &decided.seen.missing_membership {
+            return Verdict::new(reason, explain::membership::missing(profile));
         }
         Verdict::new(reason, message)
     };
@@ -156,15 +163,15 @@ fn ready(decided: &Decided, summary: &Summary) -> Verdict {
             "the autoscaler waits for a usable metric; see the ScalingActive condition",
         ),
         Some(reason) => Verdict::new(reason, no_usable_metric(decided)),
-        None if decided.seen.mode == Mode::DryRun => unless_suspicious(
+        None if decided.seen.mode == Mode::DryRun => unless_flawed(
             reason::DRY_RUN,
             "the autoscaler works, but does not change the replicas in a dry run",
         ),
         None if decision.metrics().len() == 0 => Verdict::new(working_reason(decision), NO_METRIC_USED),
         None if decision.stays_asleep() => {
-            unless_suspicious(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
+            unless_flawed(reason::ASLEEP, "the autoscaler works, and the target is scaled to zero")
         }
-        None => unless_suspicious(reason::VALID_METRIC_FOUND, "the autoscaler works"),
+        None => unless_flawed(reason::VALID_METRIC_FOUND, "the autoscaler works"),
     };
     // `status.summary` clips a long explanation. A condition has more room, so `Ready` keeps the full text.
     let summary = summary.explanation();
@@ -449,6 +456,7 @@ fn limit_reason(limit: &Limit) -> Option<&'static str> {
         LimitCause::Rollout(_) => Some(reason::ROLLOUT_IN_PROGRESS),
         LimitCause::ClockSkew { .. } => Some(reason::CLOCK_SKEW),
         LimitCause::InvalidPause => Some(reason::SCALE_DOWN_LIMIT),
+        LimitCause::MissingMembership { .. } => Some(reason::SHRINK_HELD),
         LimitCause::DataGap { uncertain: false, .. } => Some(reason::DATA_GAP),
         LimitCause::AwaitsSamples { .. } => Some(reason::AWAITING_SAMPLES),
         LimitCause::Min => Some(reason::TOO_FEW_REPLICAS),

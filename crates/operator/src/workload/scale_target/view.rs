@@ -1,7 +1,9 @@
 //! Extracts the fields of a scale target that the operator caches.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use autoscaler_api::profile::Workload;
 use autoscaler_core::{Replicas, Rollout, Startup};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -44,6 +46,8 @@ pub(crate) struct TargetView {
     pub has_old_replica_set: bool,
     /// The first ordinal of a StatefulSet, and 0 for other kinds.
     pub first_ordinal: u32,
+    /// The images, hooks and claims of a StatefulSet.
+    pub workload: Option<Arc<Workload>>,
     /// The controller that owns the target and sets its replicas.
     pub owner: Option<Owner>,
     /// Whether the target has an owner reference to a controller, even to one that does not set its replicas.
@@ -126,6 +130,7 @@ impl TargetView {
             progress_deadline: progress_deadline(&object.data),
             has_old_replica_set: shape == Shape::Deployment && has_outdated_pods(&object.data),
             first_ordinal: count(&object.data, "/spec/ordinals/start").unwrap_or_default().get(),
+            workload: (shape == Shape::StatefulSet).then(|| Arc::new(Workload::from_spec(&object.data["spec"]))),
             owner: Owner::from_metadata(metadata),
             has_controller: metadata
                 .owner_references

@@ -41,12 +41,14 @@ impl TestCluster {
     }
 
     pub(super) fn intent_at(&self, replicas: u32, desired: u32) -> Intent {
-        Intent::for_test(
+        let mut intent = Intent::for_test(
             &self.autoscaler.snapshot,
             (Replicas::new(replicas), Replicas::new(desired)),
             (Replicas::new(1), Replicas::new(9)),
             self.cooldown,
-        )
+        );
+        intent.uses_resources = self.uses_resources;
+        intent
     }
 
     /// Runs the core's decision for this reading of the metric `load`, and injects the result.

@@ -37,6 +37,7 @@ pub(super) fn target() -> TargetView {
         progress_deadline: jiff::SignedDuration::from_mins(10),
         has_old_replica_set: false,
         first_ordinal: 0,
+        workload: None,
         owner: None,
         has_controller: false,
         applied_by: None,
@@ -91,6 +92,7 @@ pub(super) fn decided_at<const N: usize>(
     let seen = Seen {
         conflict: None,
         tool_ownership: None,
+        missing_membership: None,
         readiness_loss: autoscaler.memory.readiness_loss.clone(),
         rollout: None,
         clock_skew: None,

@@ -1,0 +1,135 @@
+//! Checks the built-in gates of a leave, which block a scale-down that would lose data (M25).
+
+use autoscaler_api::conditions::{Verdict, reason};
+use autoscaler_api::gates::BuiltInGate;
+use autoscaler_core::membership::{Fact, Gate, GateTime, Leave, Operation, Work};
+
+use super::member_check::MemberCheck;
+use super::probes;
+use crate::api_server::snapshot::Requests;
+use crate::membership::state::MembershipState;
+
+/// A built-in gate that is not open, and that the user does not ignore.
+#[derive(Debug, Clone)]
+pub(super) struct Hold {
+    pub gate: BuiltInGate,
+    /// Whether the gate is known to be closed. Otherwise the operator cannot tell yet.
+    pub is_closed: bool,
+    /// The cause, the remedy and the opt-out.
+    pub message: String,
+}
+
+impl Hold {
+    pub(super) fn closed(gate: BuiltInGate, message: &str) -> Self {
+        Self {
+            gate,
+            is_closed: true,
+            message: gate.with_opt_out(message),
+        }
+    }
+}
+
+/// Adds the built-in gates to a check. `backlog` is that of the examined member.
+pub(super) fn add(
+    check: &mut MemberCheck,
+    backlog: Option<i64>,
+    membership: &mut MembershipState,
+    requests: &Requests,
+) {
+    let profile = &check.profile.compiled;
+    let liveness = check.unsafe_liveness_probe();
+    let readiness = probes::passing_readiness(check.pod_specs(), profile);
+    let claims = check.live.workload.keeps_claims.then(|| {
+        format!(
+            "a leave would keep the member's PersistentVolumeClaim, which blocks the next scale-up: set \
+             persistentVolumeClaimRetentionPolicy.whenScaled: Delete on StatefulSet {}",
+            check.live.cluster.target
+        )
+    });
+    let settings = [
+        (BuiltInGate::LivenessProbe, liveness),
+        (BuiltInGate::ReadinessProbe, readiness),
+        (BuiltInGate::VolumeClaims, claims),
+    ];
+    let closed = settings
+        .into_iter()
+        .filter_map(|(gate, why)| Some(Hold::closed(gate, &why?)));
+    check.holds = closed.chain(watch_backlog(check, backlog, membership)).collect();
+    check.holds.retain(|hold| !requests.ignores(hold.gate));
+    check.world.gates.extend(check.holds.iter().map(|hold| Gate {
+        name: hold.gate.to_string(),
+        time: GateTime::Start,
+        is_open: if hold.is_closed { Fact::No } else { Fact::Unknown },
+    }));
+}
+
+/// Records the backlog of the next member to leave, and returns its gate unless that is open.
+fn watch_backlog(check: &MemberCheck, backlog: Option<i64>, membership: &mut MembershipState) -> Option<Hold> {
+    let settings = check
+        .profile
+        .compiled
+        .move_clients()
+        .filter(|it| it.backlog.is_some())?;
+    let world = &check.world;
+    let may_commit = match membership.current.get() {
+        Some(operation) => matches!(operation.work, Work::Leave(_)) && operation.can_abort(),
+        None => world.wish.desired < world.target.replicas,
+    };
+    if !may_commit {
+        membership.pods.backlog = None;
+        return None;
+    }
+    let watch = membership.pods.backlog.get_or_insert_default();
+    let leaver = world.target.ordinals().next_back()?;
+    // The search for leftovers examines other pods.
+    if check.about == leaver {
+        let uid = world.subject.uid.as_deref().unwrap_or_default();
+        watch.record(
+            uid,
+            backlog,
+            world.subject.is_idle.is_yes(),
+            settings.wait_seconds,
+            check.at,
+        );
+    }
+    let (gate, pod) = (BuiltInGate::Backlog, format!("{}-{leaver}", check.live.cluster.target));
+    let message = match watch.is_steady() {
+        Fact::Yes => return None,
+        Fact::No => {
+            let why = format!(
+                "the backlog of {pod} is growing, because messages arrive for offline clients, and a leave would lose some \
+                 of them: wait until those clients connect, or their messages stop"
+            );
+            return Some(Hold::closed(gate, &why));
+        }
+        Fact::Unknown if watch.is_unreadable => gate.with_opt_out(&format!(
+            "the backlog of {pod} cannot be read: check that it responds to the requests of the profile's \
+             moveClients.backlog"
+        )),
+        Fact::Unknown => format!("the operator watches whether the backlog of {pod} is growing"),
+    };
+    Some(Hold {
+        gate,
+        is_closed: false,
+        message,
+    })
+}
+
+/// Returns the condition `MembershipStable` if a gate keeps this operation from beginning. Without an operation, neither
+/// a scale-up nor a rebalance has to wait for an abort.
+///
+/// A member that does not respond does not count: the leave begins, and waits for it as for any other.
+pub(super) fn refusal(operation: &Operation, check: &MemberCheck, membership: &MembershipState) -> Option<Verdict> {
+    if operation.work != Work::Leave(Leave::Gating) {
+        return None;
+    }
+    let closed = check.holds.iter().filter(|hold| hold.is_closed);
+    let messages: Vec<&str> = closed.map(|hold| hold.message.as_str()).collect();
+    if !messages.is_empty() {
+        let message = format!("no scale-down begins: {}", messages.join(". Also, "));
+        return Some(Verdict::new(reason::SHRINK_HELD, message));
+    }
+    let watching = check.hold(BuiltInGate::Backlog)?;
+    let message = format!("before a scale-down, {}", watching.message);
+    (!membership.pods.backlog.as_ref()?.is_unreadable).then(|| Verdict::new(reason::STABLE, message))
+}
