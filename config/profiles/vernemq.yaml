@@ -14,6 +14,8 @@ metadata:
 spec:
   recognize:
     images: [vernemq, docker-vernemq]
+    # Without this flag, cluster leave only closes the listeners.
+    hookFlags: [-k, --kill_sessions]
   member:
     name: VerneMQ@$(pod).$(service).$(namespace).svc.$(domain)
     port: 8888

@@ -1,5 +1,6 @@
 //! The built-in gates, which block a scale-down that would lose data (M25).
 
+use autoscaler_core::explain::membership::opt_out;
 use strum::{Display, EnumString, VariantNames};
 
 use crate::annotations::IGNORE_GATES;
@@ -30,7 +31,7 @@ impl BuiltInGate {
 
     /// Appends the opt-out to a message that has the cause and the remedy.
     pub fn with_opt_out(self, message: &str) -> String {
-        format!("{message}; to accept the risk, add {self} to the annotation {IGNORE_GATES}")
+        format!("{message}; {}", opt_out(self))
     }
 
     /// Returns a warning if the value of the annotation has a name that is not a gate's.

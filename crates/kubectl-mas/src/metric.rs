@@ -190,9 +190,6 @@ impl Metric {
 
     /// Returns the names of the series that the metric reads. CPU and memory have none.
     pub(crate) fn series_names(&self) -> Vec<String> {
-        if self.resource().is_some() {
-            return Vec::new();
-        }
         self.compiled.series_names().into_iter().map(str::to_owned).collect()
     }
 }

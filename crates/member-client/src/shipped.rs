@@ -31,7 +31,7 @@ pub fn built_in(name: &str) -> Option<Compiled> {
 pub fn built_in_for(workload: &Workload) -> Option<&'static str> {
     let profiles = BUILT_IN.into_iter().zip(&*COMPILED);
     let names = profiles.filter_map(|(name, profile)| profile.spec().is_needed_by(workload).then_some(name));
-    // Elasticsearch and OpenSearch share a profile.
+    // Several names share a profile, so prefer the one that is named like the image.
     names.min_by_key(|name| !workload.images.iter().any(|image| image == name))
 }
 

@@ -61,15 +61,15 @@ fn resource(name: &str) -> Value {
 }
 
 /// The load first moves to the other broker, which then has too much for any load to be assumed for the leaver. If the
-/// leaver is scraped, the load returns on it, which shows that its sample counts. The pods are younger than the five
+/// leaver is scraped, the load returns on it, which shows that its sample counts. Its CPU and memory do not. The pods are younger than the five
 /// minutes in which the HPA's rules ignore the CPU usage of an unready pod.
 #[rstest]
 #[case::total(query("sum", "averageValue"), &[85, 0], &[40, 90])]
 #[case::value(query("avg", "value"), &[85, 0], &[40, 90])]
 #[case::per_pod(per_pod(), &[85, 0], &[40, 90])]
 #[case::pods(json!({"pods": {"metric": {"name": "load"}, "target": {"averageValue": 100}}}), &[85, 0], &[40, 90])]
-#[case::cpu(resource("cpu"), &[85, 0], &[40, 90])]
-#[case::memory(resource("memory"), &[85, 0], &[40, 90])]
+#[case::cpu(resource("cpu"), &[85, 90], &[130, 90])]
+#[case::memory(resource("memory"), &[85, 90], &[130, 90])]
 #[case::per_pod_without_the_leaver(per_pod(), &[85], &[130])]
 #[case::total_without_the_leaver(query("sum", "averageValue"), &[85], &[130])]
 #[tokio::test]

@@ -20,6 +20,12 @@ pub struct Recognize {
     /// false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only_with_claims: Option<bool>,
+    /// A preStop hook that leaves the cluster keeps the data only if it has one of these flags: at most 16. Default: it
+    /// needs none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::omit::empty_if_null")]
+    #[schemars(length(max = 16), inner(length(min = 1, max = MAX_OBJECT_NAME)))]
+    pub hook_flags: Vec<String>,
 }
 
 /// The parts of a StatefulSet that show whether removing a pod loses data.
@@ -72,9 +78,14 @@ impl ProfileSpec {
     /// Returns whether a workload runs this profile's application, and would lose data without `spec.membership`.
     pub fn is_needed_by(&self, workload: &Workload) -> bool {
         self.recognize.as_ref().is_some_and(|recognize| {
+            let mut words = workload
+                .hooks
+                .split(|it: char| !it.is_ascii_alphanumeric() && !"-_".contains(it));
+            let flags = &recognize.hook_flags;
+            let has_flag = flags.is_empty() || words.any(|word| flags.iter().any(|flag| flag == word));
             workload.images.iter().any(|image| recognize.images.contains(image))
                 && (workload.has_claims || recognize.only_with_claims != Some(true))
-                && self.leave_in_hook(workload).is_none()
+                && !(has_flag && self.leave_in_hook(workload).is_some())
         })
     }
 

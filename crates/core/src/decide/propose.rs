@@ -114,20 +114,16 @@ impl Pipeline<'_> {
             compared,
             basis,
         };
-        self.for_survivors(proposal, target, up)
+        self.for_survivors(proposal, up)
     }
 
     /// Lowers a proposal to the members that remain after a leave, unless those would scale up (M5). `tolerance` is that
     /// of a scale-up.
-    pub(super) fn for_survivors(&self, proposal: Proposal, target: Target, tolerance: Quantity) -> Proposal {
+    pub(super) fn for_survivors(&self, proposal: Proposal, tolerance: Quantity) -> Proposal {
         let Some(remaining) = self.observation.leaver.as_ref().map(|it| it.remaining) else {
             return proposal;
         };
-        let ratio = match target.kind() {
-            // The value already rises as the clients move.
-            TargetKind::Value => proposal.ratio,
-            TargetKind::AverageValue | TargetKind::Utilization => proposal.ratio.times(self.current).per(remaining),
-        };
+        let ratio = proposal.ratio.times(self.current).per(remaining);
         if remaining >= self.current.min(proposal.replicas) || !ratio.is_within(Quantity::from_units(1), tolerance) {
             return proposal;
         }

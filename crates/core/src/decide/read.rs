@@ -189,7 +189,7 @@ impl Pipeline<'_> {
                 } else {
                     None
                 },
-                proposal: Some(self.for_survivors(proposal, target, self.policy.scale_up.tolerance)),
+                proposal: Some(self.for_survivors(proposal, self.policy.scale_up.tolerance)),
                 pods: Some(counts),
             },
             Err(PodMetricError::NoSamples { counts }) => EvaluatedMetric {

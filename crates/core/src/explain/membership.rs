@@ -275,11 +275,24 @@ pub fn back_off(aborts: Aborts, until: Timestamp, id: &str) -> String {
     )
 }
 
-/// Describes why a StatefulSet that runs the application of this profile is not scaled down (M25).
+/// Describes the risk of scaling the application of this profile without `spec.membership` (M25).
+pub fn loses_data(profile: &str) -> String {
+    format!(
+        "the StatefulSet runs {profile}, which loses data if a pod is removed before its member has left the cluster"
+    )
+}
+
+/// Describes why such a StatefulSet is not scaled down.
 pub fn missing(profile: &str) -> String {
     format!(
-        "the StatefulSet runs {profile}, which loses data if a pod is removed before its member has left the cluster, so \
-         scaling down is blocked: add membership: {{profileName: {profile}}} to the spec, as docs/guide/stateful.md \
-         describes; to accept the risk, add membership to the annotation metricautoscaler.dev/ignore-gates"
+        "{}, so scaling down is blocked: add membership: {{profileName: {profile}}} to the spec, as \
+         docs/guide/stateful.md describes; {}",
+        loses_data(profile),
+        opt_out("membership")
     )
+}
+
+/// Describes how the user can ignore a built-in gate.
+pub fn opt_out(gate: impl std::fmt::Display) -> String {
+    format!("to accept the risk, add {gate} to the annotation metricautoscaler.dev/ignore-gates")
 }

@@ -126,8 +126,8 @@ impl Leaving<'_> {
     fn await_move(self) -> Step {
         let mut operation = self.operation.clone();
         operation.progress = None;
-        let often = Seconds::new(self.profile.times.stall.get() / 10);
-        if has_passed(Some(operation.since), often, self.now) {
+        let write_interval = Seconds::new(self.profile.times.stall.get() / 10);
+        if has_passed(Some(operation.since), write_interval, self.now) {
             operation.since = self.now;
         }
         wait(&operation, Wait::Move)

@@ -81,17 +81,13 @@ impl CompiledMetric {
         }
     }
 
-    /// Returns the names of the series or of the resource that the metric reads.
+    /// Returns the names of the series that the metric reads.
     pub fn series_names(&self) -> Vec<&str> {
         match self {
             Self::Query(metric) => {
                 let leaves = metric.query.plan().into_iter().flat_map(|plan| &plan.leaves);
                 leaves.map(|leaf| leaf.selector.name()).collect()
             }
-            Self::Api {
-                api: ApiMetric::Resource(resource),
-                ..
-            } => vec![&resource.name],
             Self::Api { api, .. } => Vec::from_iter(api.adapter_name()),
             Self::Unknown { .. } => Vec::new(),
         }

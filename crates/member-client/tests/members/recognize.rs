@@ -49,8 +49,9 @@ fn m25_second_container_counts_unless_it_is_a_sidecar(#[case] mut second: Value,
 
 #[rstest]
 #[case("vernemq", json!({"exec": {"command": ["/bin/bash", "-c", "vmq-admin cluster leave node=$NODE -k"]}}), true)]
-#[case("vernemq", json!({"exec": {"command": ["/vernemq/bin/vmq-admin", "cluster", "leave"]}}), true)]
-#[case("vernemq", json!({"httpGet": {"path": "/api/v1/cluster/leave?node=a", "port": 8888}}), true)]
+#[case("vernemq", json!({"exec": {"command": ["/vernemq/bin/vmq-admin", "cluster", "leave"]}}), false)]
+#[case("vernemq", json!({"exec": {"command": ["vmq-admin", "cluster", "leave", "--kill_sessions"]}}), true)]
+#[case("vernemq", json!({"httpGet": {"path": "/api/v1/cluster/leave?node=a&--kill_sessions", "port": 8888}}), true)]
 #[case("vernemq", json!({"exec": {"command": ["sh", "-c", "vmq-admin cluster show; sleep 5"]}}), false)]
 #[case("vernemq", json!({"sleep": {"seconds": 5}}), false)]
 #[case("etcd", json!({"exec": {"command": ["sh", "-c", "etcdctl member  remove $ID"]}}), true)]

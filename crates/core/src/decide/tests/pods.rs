@@ -138,8 +138,8 @@ fn m5_no_load_is_assumed_for_a_leaver_without_a_usable_sample() {
 #[case::within_the_tolerance(policy(), 2, "110", 1)]
 #[case::beyond_it(policy(), 2, "111", 2)]
 #[case::many_members(policy(), 10, "985", 9)]
-#[case::value(by_value(policy()), 2, "110", 1)]
-#[case::value_beyond_the_tolerance(by_value(policy()), 2, "111", 3)]
+#[case::value(by_value(policy()), 2, "55", 1)]
+#[case::value_beyond_the_tolerance(by_value(policy()), 2, "56", 2)]
 fn m5_leave_needs_its_member_only_if_the_others_would_scale_up(
     #[case] policy: crate::Policy,
     #[case] replicas: u32,

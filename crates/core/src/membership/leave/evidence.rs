@@ -96,6 +96,7 @@ impl Leaving<'_> {
         } else if is_refused {
             Some(AbortCause::Refused)
         } else if has_passed(Some(operation.started), profile.times.total, self.now) {
+            // Each restart begins a new phase, so `is_overdue` might never end them.
             Some(AbortCause::Deadline)
         } else {
             None

@@ -4,8 +4,6 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use autoscaler_core::membership::Fact;
-
 use crate::clock::BootTime;
 
 /// The time between two samples.
@@ -20,10 +18,20 @@ pub(crate) struct BacklogWatch {
     pod: String,
     samples: VecDeque<i64>,
     sampled_at: BootTime,
-    /// Whether the last check could not read the backlog.
-    pub is_unreadable: bool,
-    /// Whether the backlog is steady, if that is known.
-    is_steady: Option<bool>,
+    unreadable_since: Option<BootTime>,
+    pub trend: Trend,
+}
+
+/// What the samples show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Trend {
+    /// There are too few samples, or the latest is missing.
+    #[default]
+    Watching,
+    /// No check has been able to read the backlog for a while.
+    Unreadable,
+    Steady,
+    Growing,
 }
 
 impl BacklogWatch {
@@ -34,8 +42,14 @@ impl BacklogWatch {
             self.samples.clear();
             pod.clone_into(&mut self.pod);
         }
-        (self.is_unreadable, self.is_steady) = (backlog.is_none(), None);
-        let Some(backlog) = backlog else { return };
+        self.trend = Trend::Watching;
+        let Some(backlog) = backlog else {
+            if now.since(*self.unreadable_since.get_or_insert(now)) > LONGEST_GAP {
+                self.trend = Trend::Unreadable;
+            }
+            return;
+        };
+        self.unreadable_since = None;
         if self.samples.is_empty() || now.since(self.sampled_at) >= SAMPLE_INTERVAL {
             self.sampled_at = now;
         } else if self.samples.len() > 1 {
@@ -45,13 +59,9 @@ impl BacklogWatch {
         self.samples.push_back(backlog);
         self.samples.drain(..self.samples.len().saturating_sub(length));
         if self.samples.len() == length {
-            self.is_steady = Some(!is_growing(self.samples.make_contiguous(), is_idle));
+            let is_growing = is_growing(self.samples.make_contiguous(), is_idle);
+            self.trend = if is_growing { Trend::Growing } else { Trend::Steady };
         }
-    }
-
-    /// Returns whether the backlog is steady.
-    pub(crate) fn is_steady(&self) -> Fact {
-        self.is_steady.map_or(Fact::Unknown, Fact::from)
     }
 }
 

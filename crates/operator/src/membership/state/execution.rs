@@ -31,7 +31,7 @@ pub(crate) struct Execution {
     /// The HTTP error with which a member responded to the last drain, undo or forget request.
     pub act_error: Option<String>,
     /// The message about the last gate that was found closed.
-    pub closed_gate: Option<Box<str>>,
+    pub gate_message: Option<Box<str>>,
     /// The largest recommendation of a metric, as of the last decision before any abort.
     pub recommendation: Option<Box<str>>,
     /// The number of consecutive scale writes that the API server has rejected.
@@ -131,7 +131,7 @@ impl Execution {
     /// knows neither.
     pub(crate) fn describe_cause(&self, cause: AbortCause) -> String {
         let text = explain::cause_of(cause);
-        match (cause, &self.closed_gate, &self.recommendation) {
+        match (cause, &self.gate_message, &self.recommendation) {
             (AbortCause::Gate, Some(gate), _) => gate.to_string(),
             (AbortCause::Load, _, Some(recommendation)) => format!("{text} ({recommendation})"),
             _ => text,

@@ -74,7 +74,7 @@ impl CurrentOperation {
         self.get().filter(has_begun).map(|operation| &operation.member)
     }
 
-    /// Returns the leaving member as a decision takes it. `target` is the name of the `StatefulSet`.
+    /// Returns the leaving pod and the replica count that remains. `target` is the name of the `StatefulSet`.
     pub(crate) fn leaver(&self, target: &str) -> Option<Leaver> {
         let (member, operation) = (self.leaving()?, self.get()?);
         Some(Leaver {

@@ -128,9 +128,9 @@ pub(super) async fn advance(
     }
     let execution = &mut parts.membership.execution;
     if let Some(gate) = check.world.shut_gate(false).filter(|gate| gate.is_open.is_no()) {
-        execution.closed_gate = Some(format!("the gate {} closed", gate.name).into());
+        execution.gate_message = Some(format!("the gate {} closed", gate.name).into());
     } else if let Some(hold) = move_clients::stalled_at(check) {
-        execution.closed_gate = Some(hold.message.as_str().into());
+        execution.gate_message = Some(hold.message.as_str().into());
     }
     let mut wait = match &next.then {
         Then::Wait(wait) => Some(wait.clone()),

@@ -8,6 +8,7 @@ use super::member_check::MemberCheck;
 use super::probes;
 use crate::api_server::snapshot::Requests;
 use crate::membership::state::MembershipState;
+use crate::membership::state::backlog::Trend;
 
 /// A built-in gate that is not open, and that the user does not ignore.
 #[derive(Debug, Clone)]
@@ -30,7 +31,7 @@ impl Hold {
 }
 
 /// Adds the built-in gates to a check. `backlog` is that of the examined member.
-pub(super) fn add(
+pub(super) fn add_built_in_gates(
     check: &mut MemberCheck,
     backlog: Option<i64>,
     membership: &mut MembershipState,
@@ -93,32 +94,36 @@ fn watch_backlog(check: &MemberCheck, backlog: Option<i64>, membership: &mut Mem
         );
     }
     let (gate, pod) = (BuiltInGate::Backlog, format!("{}-{leaver}", check.live.cluster.target));
-    let message = match watch.is_steady() {
-        Fact::Yes => return None,
-        Fact::No => {
+    Some(match watch.trend {
+        Trend::Steady => return None,
+        Trend::Growing => {
             let why = format!(
                 "the backlog of {pod} is growing, because messages arrive for offline clients, and a leave would lose some \
                  of them: wait until those clients connect, or their messages stop"
             );
-            return Some(Hold::closed(gate, &why));
+            Hold::closed(gate, &why)
         }
-        Fact::Unknown if watch.is_unreadable => gate.with_opt_out(&format!(
-            "the backlog of {pod} cannot be read: check that it responds to the requests of the profile's \
-             moveClients.backlog"
-        )),
-        Fact::Unknown => format!("the operator watches whether the backlog of {pod} is growing"),
-    };
-    Some(Hold {
-        gate,
-        is_closed: false,
-        message,
+        Trend::Unreadable => {
+            let why = format!(
+                "the backlog of {pod} cannot be read: check that it responds to the requests of the profile's \
+                 moveClients.backlog"
+            );
+            Hold {
+                // A member that does not respond at all is another problem.
+                is_closed: world.is_in_order(),
+                ..Hold::closed(gate, &why)
+            }
+        }
+        Trend::Watching => Hold {
+            gate,
+            is_closed: false,
+            message: format!("the operator watches whether the backlog of {pod} is growing"),
+        },
     })
 }
 
-/// Returns the condition `MembershipStable` if a gate keeps this operation from beginning. Without an operation, neither
-/// a scale-up nor a rebalance has to wait for an abort.
-///
-/// A member that does not respond does not count: the leave begins, and waits for it as for any other.
+/// Returns the condition `MembershipStable` if a gate keeps this operation from beginning. Refusing here spares a
+/// scale-up or a rebalance the wait for an abort.
 pub(super) fn refusal(operation: &Operation, check: &MemberCheck, membership: &MembershipState) -> Option<Verdict> {
     if operation.work != Work::Leave(Leave::Gating) {
         return None;
@@ -131,5 +136,5 @@ pub(super) fn refusal(operation: &Operation, check: &MemberCheck, membership: &M
     }
     let watching = check.hold(BuiltInGate::Backlog)?;
     let message = format!("before a scale-down, {}", watching.message);
-    (!membership.pods.backlog.as_ref()?.is_unreadable).then(|| Verdict::new(reason::STABLE, message))
+    (membership.pods.backlog.as_ref()?.trend == Trend::Watching).then(|| Verdict::new(reason::STABLE, message))
 }

@@ -73,6 +73,15 @@ impl MemberCheck {
             .find_map(|spec| probes::failing_liveness(spec, &self.profile.compiled))
     }
 
+    /// Returns the warning about a preStop hook that leaves the cluster.
+    pub(super) fn leaving_hook(&self) -> Option<String> {
+        let command = self.profile.compiled.spec().leave_in_hook(&self.live.workload)?;
+        Some(format!(
+            "a preStop hook runs {command}, so a member also leaves at each restart or eviction, without the operator's \
+             checks, and may not rejoin: remove that hook"
+        ))
+    }
+
     /// Returns a built-in gate, unless it is open or ignored.
     pub(super) fn hold(&self, gate: BuiltInGate) -> Option<&Hold> {
         self.holds.iter().find(|hold| hold.gate == gate)
@@ -214,8 +223,8 @@ pub(super) async fn check_members(
         missing_permission,
         unreachable_nodes,
     };
-    gates::add(&mut check, backlog, parts.membership, &parts.snapshot.requests);
-    move_clients::add(&mut check, parts.membership, &parts.snapshot.requests, intent);
+    gates::add_built_in_gates(&mut check, backlog, parts.membership, &parts.snapshot.requests);
+    move_clients::set_clients_state(&mut check, parts.membership, &parts.snapshot.requests, intent);
     Ok(check)
 }
 

@@ -30,11 +30,16 @@ const MESSAGE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time for which CPU and memory still show the cost of moving clients.
 const USAGE_LAG: Duration = Duration::from_mins(1);
 
-/// Adds the state of the step to a check that has its gates.
-pub(super) fn add(check: &mut MemberCheck, membership: &MembershipState, requests: &Requests, intent: &Intent) {
+/// Sets the state of the step in a check that has its gates.
+pub(super) fn set_clients_state(
+    check: &mut MemberCheck,
+    membership: &MembershipState,
+    requests: &Requests,
+    intent: &Intent,
+) {
     let profile = &check.profile.compiled;
-    // Under such a probe, a leave begins only if the user ignores its gate. The member would restart during this step.
-    if check.unsafe_liveness_probe().is_some() {
+    // The member would restart during this step, so ignoring that gate would never let it leave.
+    if requests.ignores(BuiltInGate::LivenessProbe) && check.unsafe_liveness_probe().is_some() {
         check.world.clients = Clients::Moved;
         return;
     }
@@ -60,7 +65,7 @@ pub(super) fn add(check: &mut MemberCheck, membership: &MembershipState, request
              give them IDs that can be moved",
             state.describe()
         );
-        check.holds.insert(0, Hold::closed(BuiltInGate::Clients, &why));
+        check.holds.push(Hold::closed(BuiltInGate::Clients, &why));
         Clients::Stalled
     } else if check.hold(BuiltInGate::Backlog).is_none() {
         Clients::Moved

@@ -13,17 +13,18 @@ pub(super) fn failing_liveness(pod: &PodSpec, profile: &Compiled) -> Option<Stri
     containers.find_map(|container| restart_warning(container, failing, total))
 }
 
-/// Describes a container's liveness probe, if it fails during a leave and does not outlast half of `total_seconds`.
+/// Describes a container's liveness probe, if it fails during a leave and does not last for nine tenths of `total_seconds`.
 fn restart_warning(container: &Container, failing: &FailingProbes, total_seconds: i64) -> Option<String> {
     let probe = container.liveness_probe.as_ref()?;
     let target = failing_target(probe, container, failing)?;
     let period = i64::from(probe.period_seconds.unwrap_or(10).max(1));
     // The first failure can come at once.
     let restarts_after = period * (i64::from(probe.failure_threshold.unwrap_or(3)) - 1);
-    if restarts_after >= total_seconds / 2 {
+    let needed = total_seconds * 9 / 10;
+    if restarts_after >= needed {
         return None;
     }
-    let threshold = total_seconds.max(total_seconds / 2 + 2 * period) / period;
+    let threshold = total_seconds.max(needed + 2 * period) / period;
     let other_path = match &failing.safe_path {
         Some(path) => format!(", or probe {path} if your version serves it"),
         None => String::new(),

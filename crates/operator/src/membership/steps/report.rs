@@ -74,14 +74,8 @@ pub(super) fn of_check(
         }
     }
     let probe = check.hold(BuiltInGate::LivenessProbe).map(|hold| hold.message.clone());
-    let hook = check.profile.compiled.spec().leave_in_hook(&check.live.workload).map(|command| {
-        format!(
-            "a preStop hook runs {command}, so a member also leaves at each restart or eviction, without the operator's \
-             checks, and may not rejoin: remove that hook"
-        )
-    });
     let last = membership.report.as_ref();
-    for warning in probe.into_iter().chain(hook) {
+    for warning in probe.into_iter().chain(check.leaving_hook()) {
         report.healthy.message = format!("{}; {warning}", report.healthy.message);
         if !last.is_some_and(|last| last.pod_warnings.contains(&warning)) {
             let event = EventNote::operation(reason::UNSAFE_LIVENESS_PROBE, true, warning.clone());

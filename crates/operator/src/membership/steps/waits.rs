@@ -24,6 +24,7 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
     let mut reason = reason_of(wait);
     let general = explain::wait(operation, wait);
     let remaining = operation.progress.map(|progress| progress.value);
+    // During `move`, the state machine returns `Wait::Step` only if the last decision needs the member.
     let is_needed = operation.looks.turned > 0 || operation.is_moving_clients(check.profile.compiled.machine());
     let sentence = match wait {
         Wait::NodeLost if check.missing_permission.is_some() => {

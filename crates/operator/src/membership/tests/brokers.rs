@@ -42,6 +42,7 @@ struct State {
     checks: u32,
     /// The messages that wait on the examined member.
     backlog: i64,
+    hides_backlog: bool,
     act_delay: Duration,
     /// The pods that fail to join the cluster.
     lost: BTreeSet<u32>,
@@ -68,6 +69,10 @@ impl Brokers {
 
     pub(super) fn members(&self) -> Vec<u32> {
         self.state.lock().unwrap().members.iter().copied().collect()
+    }
+
+    pub(super) fn hide_backlog(&self, is_hidden: bool) {
+        self.state.lock().unwrap().hides_backlog = is_hidden;
     }
 
     /// Queues a message for an offline session.
@@ -205,7 +210,7 @@ impl Brokers {
             drained,
             // Each session has one message.
             progress: state.stuck_at.unwrap_or((!is_stopped).then_some(sessions)),
-            backlog: (!is_stopped).then_some(state.backlog),
+            backlog: (!is_stopped && !state.hides_backlog).then_some(state.backlog),
             trouble: Vec::new(),
             rejection: None,
         };

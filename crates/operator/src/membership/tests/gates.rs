@@ -128,3 +128,15 @@ async fn m25_backlog_that_grows_during_the_drain_postpones_the_commit(#[case] se
         assert!(cluster.finish_leave().await >= 29);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn m25_backlog_that_stays_unreadable_blocks_a_scale_down() {
+    let mut cluster = TestCluster::with_all_gates(0);
+    cluster.brokers.hide_backlog(true);
+    cluster.run_for(2, 5).await;
+    assert_eq!(cluster.condition("MembershipStable").0, "Stable");
+    cluster.run_for(2, 15).await;
+    cluster.assert_held("backlog", "cannot be read");
+    cluster.brokers.hide_backlog(false);
+    cluster.until_steady(2).await;
+}
