@@ -213,6 +213,10 @@ impl Autoscaler {
             // The summary names the end of the pause, and a new summary alone would be written late.
             self.status.mark_pending();
         }
+        if snapshot.requests.ignore_gates != self.snapshot.requests.ignore_gates {
+            // The summary names a misspelled gate.
+            self.status.mark_pending();
+        }
         self.snapshot = snapshot;
         self.status.is_gone = false;
         changed
