@@ -98,7 +98,11 @@ async fn measure(brokers: &Brokers, samples: &Mutex<Vec<Vec<[u64; 2]>>>) {
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &str, #[case] doubles: bool) {
-    let plane = &*Box::leak(Box::new(ControlPlane::start(PlaneOptions::default()).await.unwrap()));
+    let plane = &*Box::leak(Box::new(
+        ControlPlane::start(PlaneOptions::default().with_ready_pods())
+            .await
+            .unwrap(),
+    ));
     install(plane).await;
     let samples = Arc::new(Mutex::new(Vec::<Vec<[u64; 2]>>::new()));
     let served = samples.clone();

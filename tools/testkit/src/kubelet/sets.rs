@@ -98,6 +98,7 @@ pub fn vernemq(options: &SetOptions<'_>, program: &Path) -> Value {
         // The probe fails during a leave, as the guide's does.
         "readinessProbe": {
             "httpGet": {"path": "/health", "port": "metrics"}, "periodSeconds": 1, "failureThreshold": 1,
+            "timeoutSeconds": 5,
             "initialDelaySeconds": options.ready_after,
         },
         "volumeMounts": [{"name": "data", "mountPath": "/vernemq/data"}],
