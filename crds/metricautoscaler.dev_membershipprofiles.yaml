@@ -1745,6 +1745,15 @@ spec:
               recognize:
                 description: "The StatefulSets that run this application. The operator does not scale them down if their autoscaler has no spec.membership, unless a preStop hook leaves the cluster. Default: none."
                 properties:
+                  hookFlags:
+                    description: "A preStop hook that leaves the cluster keeps the data only if it has one of these flags: at most 16. Default: it needs none."
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    maxItems: 16
+                    type: array
+                    nullable: true
                   images:
                     description: |-
                       The names of the application's images, without registry, path and tag: 1 to 16.
