@@ -52,13 +52,8 @@ async fn m5_load_within_the_tolerance_of_one_broker_does_not_abort_the_leave() {
     env.set_load(104.0).await;
     assert!(commits(&brokers).await, "{}", cluster.describe().await);
     cluster.wait_left(2).await;
-    assert_eq!(
-        (
-            devices.traffic().outages.len(),
-            env.replicas("StatefulSet", "broker").await
-        ),
-        (300, 1)
-    );
+    assert_eq!(env.replicas("StatefulSet", "broker").await, 1);
+    assert_eq!(devices.traffic().outages.len(), 300);
 }
 
 /// Returns the milliseconds of CPU time and the resident bytes of a broker's process.

@@ -9,7 +9,9 @@ use autoscaler_api::{ScaleTargetRef, SpecError};
 use autoscaler_evaluation::spec::CompiledSpec;
 
 use super::member_check::CheckError;
-use super::{deletion, execute, finalizer, member_check, permissions, rebalance, report, takeover};
+use super::{
+    deletion, execute, finalizer, gates, member_check, move_clients, permissions, rebalance, report, takeover,
+};
 use crate::api_server::snapshot::Snapshot;
 use crate::context::Context;
 use crate::membership::profiles::CheckedProfile;
@@ -110,7 +112,12 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
     let must_wait = execution.wait_for_previous_leader(current, context.epoch, in_flight, parts.began);
     let checked = member_check::check_members(context, parts, &reference, profile, &intent).await;
     let check = match checked {
-        Ok(check) => check,
+        Ok(mut check) => {
+            let requests = &parts.snapshot.requests;
+            gates::add_built_in_gates(&mut check, parts.membership, requests);
+            move_clients::set_clients_state(&mut check, parts.membership, requests, &intent);
+            check
+        }
         // If the target is missing, end the operation only if the autoscaler is being deleted. Otherwise wait, because
         // a target that is replaced with `--cascade=orphan` is briefly missing.
         Err(CheckError::NoTarget(_))

@@ -4,39 +4,14 @@ use autoscaler_api::conditions::{Verdict, reason};
 use autoscaler_api::gates::BuiltInGate;
 use autoscaler_core::membership::{Fact, Gate, GateTime, Leave, Operation, Work};
 
-use super::member_check::MemberCheck;
+use super::member_check::{Hold, MemberCheck};
 use super::probes;
 use crate::api_server::snapshot::Requests;
 use crate::membership::state::MembershipState;
 use crate::membership::state::backlog::Trend;
 
-/// A built-in gate that is not open, and that the user does not ignore.
-#[derive(Debug, Clone)]
-pub(super) struct Hold {
-    pub gate: BuiltInGate,
-    /// Whether the gate is known to be closed. Otherwise the operator cannot tell yet.
-    pub is_closed: bool,
-    /// The cause, the remedy and the opt-out.
-    pub message: String,
-}
-
-impl Hold {
-    pub(super) fn closed(gate: BuiltInGate, message: &str) -> Self {
-        Self {
-            gate,
-            is_closed: true,
-            message: gate.with_opt_out(message),
-        }
-    }
-}
-
-/// Adds the built-in gates to a check. `backlog` is that of the examined member.
-pub(super) fn add_built_in_gates(
-    check: &mut MemberCheck,
-    backlog: Option<i64>,
-    membership: &mut MembershipState,
-    requests: &Requests,
-) {
+/// Adds the built-in gates to a check.
+pub(super) fn add_built_in_gates(check: &mut MemberCheck, membership: &mut MembershipState, requests: &Requests) {
     let profile = &check.profile.compiled;
     let liveness = check.unsafe_liveness_probe();
     let readiness = probes::passing_readiness(check.pod_specs(), profile);
@@ -55,7 +30,7 @@ pub(super) fn add_built_in_gates(
     let closed = settings
         .into_iter()
         .filter_map(|(gate, why)| Some(Hold::closed(gate, &why?)));
-    check.holds = closed.chain(watch_backlog(check, backlog, membership)).collect();
+    check.holds = closed.chain(watch_backlog(check, membership)).collect();
     check.holds.retain(|hold| !requests.ignores(hold.gate));
     check.world.gates.extend(check.holds.iter().map(|hold| Gate {
         name: hold.gate.to_string(),
@@ -65,7 +40,7 @@ pub(super) fn add_built_in_gates(
 }
 
 /// Records the backlog of the next member to leave, and returns its gate unless that is open.
-fn watch_backlog(check: &MemberCheck, backlog: Option<i64>, membership: &mut MembershipState) -> Option<Hold> {
+fn watch_backlog(check: &MemberCheck, membership: &mut MembershipState) -> Option<Hold> {
     let settings = check
         .profile
         .compiled
@@ -87,7 +62,7 @@ fn watch_backlog(check: &MemberCheck, backlog: Option<i64>, membership: &mut Mem
         let uid = world.subject.uid.as_deref().unwrap_or_default();
         watch.record(
             uid,
-            backlog,
+            check.backlog,
             world.subject.is_idle.is_yes(),
             settings.wait_seconds,
             check.at,

@@ -20,9 +20,8 @@ use k8s_openapi::api::core::v1::PodSpec;
 use tokio::time::Instant;
 
 use super::credentials::CredentialError;
-use super::gates::{self, Hold};
 use super::live_target::{ApiError, LiveTarget, Reader};
-use super::{credentials, move_clients, probes};
+use super::{credentials, probes};
 use crate::api_server::rbac::MissingBinding;
 use crate::clock::BootTime;
 use crate::context::Context;
@@ -56,7 +55,9 @@ pub(super) struct MemberCheck {
     pub trouble: Vec<String>,
     /// The result of each gate's PromQL query, by the name of the gate.
     pub gate_values: BTreeMap<String, Quantity>,
-    /// The built-in gates that are not open.
+    /// The backlog of the examined member, if its profile reads one.
+    pub backlog: Option<i64>,
+    /// The built-in gates that are not open. `gates.rs` adds them.
     pub holds: Vec<Hold>,
     /// The message about a member that rejected the credential.
     pub rejection: Option<String>,
@@ -104,6 +105,26 @@ impl MemberCheck {
         self.profile
             .compiled
             .advance(operation, &looked, self.pod_start, self.now)
+    }
+}
+
+/// A built-in gate that is not open, and that the user does not ignore.
+#[derive(Debug, Clone)]
+pub(super) struct Hold {
+    pub gate: BuiltInGate,
+    /// Whether the gate is known to be closed. Otherwise the operator cannot tell yet.
+    pub is_closed: bool,
+    /// The cause, the remedy and the opt-out.
+    pub message: String,
+}
+
+impl Hold {
+    pub(super) fn closed(gate: BuiltInGate, message: &str) -> Self {
+        Self {
+            gate,
+            is_closed: true,
+            message: gate.with_opt_out(message),
+        }
     }
 }
 
@@ -206,7 +227,8 @@ pub(super) async fn check_members(
         Some(aborted) if parts.began.duration_since(aborted) < gossip => seen.target.ordinals().next_back(),
         _ => None,
     };
-    let mut check = MemberCheck {
+    Ok(MemberCheck {
+        backlog,
         holds: Vec::new(),
         returning,
         pod_start,
@@ -222,10 +244,7 @@ pub(super) async fn check_members(
         rejection,
         missing_permission,
         unreachable_nodes,
-    };
-    gates::add_built_in_gates(&mut check, backlog, parts.membership, &parts.snapshot.requests);
-    move_clients::set_clients_state(&mut check, parts.membership, &parts.snapshot.requests, intent);
-    Ok(check)
+    })
 }
 
 /// Reads the target and the credential, and withholds the credential from new pods (M22).

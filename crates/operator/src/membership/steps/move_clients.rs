@@ -13,8 +13,7 @@ use autoscaler_member_client::{Compiled, RebalanceMember};
 
 use super::conditions;
 use super::disconnect::{ROUND, disconnect_some};
-use super::gates::Hold;
-use super::member_check::MemberCheck;
+use super::member_check::{Hold, MemberCheck};
 use super::progress::{Progress, Stage};
 use super::waits::Described;
 use crate::api_server::events::EventNote;
