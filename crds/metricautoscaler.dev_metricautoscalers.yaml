@@ -961,7 +961,7 @@ spec:
                           minimum: 1
                           type: integer
                         maxSampleAgeSeconds:
-                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds)."
+                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and scales neither up nor down. A few scrape intervals are a good choice. Default: the longest range in the query, where a selector without a range counts as 300, or lookBackSeconds if that is more."
                           maximum: 86400
                           minimum: 1
                           type: integer
@@ -2958,7 +2958,7 @@ spec:
                           minimum: 1
                           type: integer
                         maxSampleAgeSeconds:
-                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds)."
+                          description: "The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before it scales the target. If the sample is older, the reading is Stale and scales neither up nor down. A few scrape intervals are a good choice. Default: the longest range in the query, where a selector without a range counts as 300, or lookBackSeconds if that is more."
                           maximum: 86400
                           minimum: 1
                           type: integer

@@ -4,7 +4,7 @@ prometheus:
   url: ""
   # Headers of every query. "{namespace}" becomes the namespace of the autoscaler: {X-Scope-OrgID: "{namespace}"}
   headers: {}
-  # URL parameters of every query: {partial_response: false}
+  # URL parameters of every query: {nocache: 1}
   parameters: {}
   # A file with a token. Credentials are files of `secrets` or `configMaps`, such as /etc/secrets/prometheus-login/token.
   bearerTokenFile: ""

@@ -12,4 +12,4 @@ configMapGenerator:
   literals:
   - PROMETHEUS_URL=http://mimir-query-frontend.mimir.svc:8080/prometheus
   - PROMETHEUS_HEADER=X-Scope-OrgID=tenant
-  - "PROMETHEUS_QUERY_PARAMETER=dedup=true\npartial_response=false"
+  - "PROMETHEUS_QUERY_PARAMETER=dedup=true\ntimeout=10s"

@@ -218,20 +218,22 @@ pub enum Cause {
         /// The most pods that may lack data.
         count: Replicas,
     },
-    /// The series of some of the target's pods have just begun, so a rate lacks their first requests (R2).
+    /// Pods that supply the series are new or have restarted, so a rate lacks their first requests (R2).
     NewPods {
         /// The share of the load that the result is assumed to lack, in percent.
         percent: u32,
     },
-    /// Fewer than half of the replicas were Ready within the query's lookback, so its result says little (R2).
+    /// Fewer than half of the running pods were Ready within the query's lookback, so its result says little (R2).
     MostlyUnready {
         /// Whether that has lasted or recurred for two minutes.
         is_outage: bool,
     },
-    /// A stuck or paused Deployment would remove its old and its new pods in proportion (R18).
+    /// A Deployment in a rollout would remove its old and its new pods in proportion (R18).
     UnfinishedRollout {
         /// The replicas that are not Ready.
         unready: Replicas,
+        /// Whether the rollout is stuck or paused, and not merely long.
+        is_stuck: bool,
     },
     /// A scrape target that relays the series of the target's pods is down, such as the kubelet of their node (R2).
     RelayDown {
@@ -384,7 +386,9 @@ impl Cause {
             Self::MostlyUnready { is_outage: true } => (Limits(Unready::Most), Fault),
             Self::UnreadyReplicas { count } => (Limits(Unready::Few(count)), Wait),
             Self::StuckReplicas { count } => (Limits(Unready::Few(count)), Fault),
-            Self::UnfinishedRollout { unready } => (Limits(Unready::Kept(unready)), Fault),
+            Self::UnfinishedRollout { unready, is_stuck } => {
+                (Limits(Unready::Kept(unready)), if is_stuck { Fault } else { Wait })
+            }
             Self::NewPods { percent } => (Limits(Unready::New { percent }), Wait),
 
             Self::LateSamples {

@@ -27,6 +27,8 @@ pub struct Observation {
     pub missing_membership: Option<String>,
     /// The rollout in progress, if any. It blocks scaling down (R18).
     pub rollout: Option<Rollout>,
+    /// The time since which each observation has found a rollout (R18).
+    pub rollouts_since: Option<Timestamp>,
     /// Whether the target is a Deployment with pods of an older template, even if its rollout is stuck or paused (R18).
     pub has_old_replica_set: bool,
     /// The result of each metric of the policy, in its order. A queue has one result for each of its queries.

@@ -44,6 +44,13 @@ pub struct Pod {
     pub request: Option<Quantity>,
 }
 
+impl Pod {
+    /// Returns whether the pod is Ready, and not being deleted.
+    pub fn is_ready(&self) -> bool {
+        !self.terminating && self.ready.is_some_and(|ready| ready.status == Some(true))
+    }
+}
+
 /// `status.phase` of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodPhase {

@@ -150,7 +150,8 @@ impl Autoscaler {
         let latest = self.memory.history.not_before(self.latest);
         self.latest = if latest.duration_since(now) > allowed {
             self.reload_history(Continuity::Unbroken, now);
-            self.memory.rollout_since = None;
+            self.memory.rollout_progress = None;
+            self.memory.rollouts_since = None;
             now
         } else {
             latest.max(now)

@@ -25,8 +25,9 @@
 //! | `last_sample` | if one other scrape target is down | its last sample (6 h) | the status says when the hold ends |
 //! | `resumed` | if the series' sample counts differ | how many were interrupted | more than a tenth hold; fewer count as fully loaded |
 //! | `is_replaced` | if no series fills the range | whether old and new series cover it together | if so, there is no hold |
-//! | `supplier` | if replicas turned unready, and no series has their `pod` | the labels of some series (6 h) | another workload's series get no lock |
+//! | `supplier` | if replicas turned unready or were added, and no series has their `pod` | the labels of some series (6 h) | another workload's series get no lock; those of new replicas are no copies |
 //! | `new_suppliers` | if a rate's series have begun; if pods have been unscraped for two minutes; after a limited scale-down | how many pods are new | their first requests limit a scale-down; if they replace the others, there is no Warning |
+//! | `restarted` | if a counter lacks a sample | how many series were reset | their lost requests limit a scale-down |
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
@@ -72,6 +73,7 @@ use crate::response::QueryResult;
 pub use context::{ProbeContext, Workload};
 use facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
 pub use mean::Mean;
+pub use probe::STILL_SAMPLED;
 pub use ranges::check_rates;
 use selected::Selected;
 pub use supplier::{KnownPods, SeriesLabels, Supplier};
@@ -111,6 +113,8 @@ pub trait Store {
     async fn is_replaced(&self, scope: &Self::Scope, delay: SignedDuration, parts: i32) -> Result<bool, Failure>;
     /// Counts the pods or scrape targets whose series have begun `within` this time.
     async fn new_suppliers(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure>;
+    /// Counts the series that were reset `within` this time.
+    async fn restarted(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure>;
     /// Returns who has supplied the series within [`HISTORY`]. The names of the `pods` must be known.
     async fn supplier(&self, scope: &Self::Scope, pods: KnownPods<'_>) -> Result<Supplier, Failure>;
     /// Returns the target's pods whose series came from these scrape targets alone, as from the kubelet of their node.

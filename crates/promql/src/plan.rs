@@ -153,6 +153,8 @@ pub struct QueryPlan {
     pub leaves: Vec<Leaf>,
     /// The longest lookback of any selector, or the user's `lookBackSeconds`.
     pub look_back: SignedDuration,
+    /// The longest lookback that the query's text gives.
+    written_look_back: SignedDuration,
     /// Whether the result is an average or a ratio, and so does not increase with the number of pods.
     pub is_mean: bool,
     /// Whether the result is a quantile, which does not increase with the number of pods either.
@@ -279,8 +281,20 @@ impl PlannedQuery {
 
     /// Returns the query's lookback: the user's `lookBackSeconds`, else the plan's lookback, else [`LOOKBACK_DELTA`].
     pub fn look_back(&self) -> SignedDuration {
-        let planned = || self.0.plan.as_ref().ok().map(|plan| plan.look_back);
-        self.0.look_back.or_else(planned).unwrap_or(LOOKBACK_DELTA)
+        self.0.look_back.unwrap_or_else(|| self.written_look_back())
+    }
+
+    /// Returns the default of `maxSampleAgeSeconds`. `lookBackSeconds` cannot lower it, because the range of a recording
+    /// rule says nothing about how late its samples are.
+    pub fn default_sample_age(&self) -> SignedDuration {
+        self.written_look_back().max(self.look_back())
+    }
+
+    fn written_look_back(&self) -> SignedDuration {
+        self.0
+            .plan
+            .as_ref()
+            .map_or(LOOKBACK_DELTA, |plan| plan.written_look_back)
     }
 
     /// Returns whether the query may read series, but cannot be probed.
@@ -384,6 +398,7 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
     Ok(QueryPlan {
         leaves,
         look_back,
+        written_look_back: look_back,
         is_mean: mean::is_mean(&expression),
         is_quantile: mean::is_quantile(&expression),
         load: load::load(&expression),

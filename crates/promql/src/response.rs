@@ -131,10 +131,19 @@ impl Answer {
     }
 }
 
-/// Returns whether a warning is only informational. Before Prometheus 2.54, `infos` were sent as warnings with this
-/// prefix (`util/annotations/annotations.go`).
+/// Returns whether a warning is only advice. Before Prometheus 2.54, `infos` were sent as warnings
+/// (`util/annotations/annotations.go`).
 pub(crate) fn is_info(warning: &str) -> bool {
-    warning.starts_with("PromQL info:")
+    const ADVICE: [&str; 2] = ["PromQL info:", "PromQL warning: sort is ineffective"];
+    let is_advice = |text: &str| ADVICE.iter().any(|start| text.starts_with(start));
+    // Distributed Thanos joins the notes of a remote engine with commas, and the note about counters has one too.
+    match warning
+        .strip_prefix("remote query warning (")
+        .and_then(|rest| rest.split_once("): "))
+    {
+        Some((_, notes)) => notes.replace("be a counter, ", "").split(", ").all(is_advice),
+        None => is_advice(warning),
+    }
 }
 
 /// The JSON envelope of a response. The `infos` field is only informational, so it is not parsed.

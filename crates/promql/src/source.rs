@@ -53,7 +53,7 @@ pub struct SourceConfig {
     pub headers: Vec<(String, String)>,
     /// The headers whose secret values are read from files, such as `Authorization`.
     pub header_files: Vec<(String, PathBuf)>,
-    /// The query parameters to send with every request, such as `partial_response` or `namespace`.
+    /// The query parameters to send with every request, such as `nocache` or `namespace`.
     pub query_parameters: Vec<(String, String)>,
     /// The maximum number of concurrent requests. Prometheus' own `--query.max-concurrency` is 20.
     pub max_concurrent: usize,

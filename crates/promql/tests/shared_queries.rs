@@ -6,6 +6,7 @@ mod common;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use autoscaler_core::Quantity;
 use autoscaler_promql::{Pick, PlannedQuery, Prometheus, SourceConfig};
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
@@ -109,4 +110,27 @@ async fn r30_oversized_shared_probe_falls_back_to_one_probe_per_service() {
         assert_eq!(probed(&client, &query, service).await, expected);
     }
     assert!(proxy.queries().iter().any(|text| text.contains(r#"service="lost""#)));
+}
+
+/// Azure Monitor can return a label value in another case.
+#[tokio::test]
+async fn r30_series_field_ignores_case_only_if_no_series_matches_exactly() {
+    let mut options = PrometheusOptions::default();
+    for (queue, length) in [("ordercreated", 1.0), ("paid", 2.0), ("Paid", 3.0)] {
+        let series = format!(r#"waiting{{namespace="shop",queue="{queue}"}}"#);
+        options = options.with_history(series, LONG, STEP, move |_| length);
+    }
+    let server = Server::start(options).await.unwrap();
+    let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+    for (queue, length) in [
+        ("OrderCreated", Some(1)),
+        ("paid", Some(2)),
+        ("Paid", Some(3)),
+        ("Sent", None),
+    ] {
+        let query = picking("sum by (namespace, queue) (waiting)", "queue", queue);
+        let checked = checked(&client, &query, &context("worker", 2)).await;
+        assert_eq!(checked.reading.value(), length.map(Quantity::from_units), "{queue}");
+        assert_eq!(checked.causes, [], "{queue}");
+    }
 }

@@ -213,6 +213,21 @@ async fn source_signed_by_another_ca_is_unreachable_and_gets_no_certificate() {
     assert_eq!(server.shown(), []);
 }
 
+/// `openssl req -x509` creates such a certificate.
+#[tokio::test]
+async fn source_that_serves_the_certificate_of_a_ca_gets_a_message_with_that_cause() {
+    let (ca, files) = (Authority::new(), Files::new());
+    let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let key = KeyPair::generate().unwrap();
+    let certificate = parameters.self_signed(&key).unwrap();
+    fs::write(files.path("ca.crt"), certificate.pem()).unwrap();
+    let server = Server::start(&Leaf { certificate, key }, &ca).await;
+    files.show(&ca.issue());
+    let reading = read(&Prometheus::new(files.config(&server)).unwrap(), 1).await;
+    assert!(format!("{reading:?}").contains("CA:TRUE"), "{reading:?}");
+}
+
 #[tokio::test]
 async fn rotated_ca_is_trusted_without_a_restart() {
     let (first, second, files) = (Authority::new(), Authority::new(), Files::new());

@@ -1,5 +1,6 @@
 //! Metric sources: their faults, their late, lost and doubled data, and the load on them.
 
+mod absent_pods;
 mod faults;
 mod field;
 mod scrape_phase;

@@ -177,10 +177,16 @@ async fn scales_quietly_to(env: &TestEnv, operator: &Operator, replicas: u32) {
     assert_eq!(env.typed(warnings, "").await.unwrap(), "");
 }
 
+/// Returns the patch that turns a pod unready, as if it had been Ready for a minute. Otherwise it would be starting.
+pub(crate) fn failing_status() -> Value {
+    let since = jiff::Timestamp::now() + Duration::from_mins(1);
+    json!({"status": {"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": since}]}})
+}
+
 /// Makes the first pods with the label `app: web` unready.
 pub(crate) async fn turn_unready(env: &TestEnv, count: usize) {
     let pods = env.typed("get pods -l app=web -o name", "").await.unwrap();
-    let status = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
+    let status = failing_status();
     for pod in pods.lines().take(count) {
         let command = format!("patch {pod} --subresource=status -p {status}");
         env.typed(&command, "").await.unwrap();
@@ -193,6 +199,9 @@ pub(crate) async fn turn_unready(env: &TestEnv, count: usize) {
 #[case::relayed_in_another_label(r#"instance="gateway",source="web-#""#, 10, true)]
 #[case::own_without_a_pod_label(r#"instance="10.0.0.#:80""#, 10, true)]
 #[case::own_behind_a_collector(r#"instance="otel:8889",exported_instance="10.0.0.#:80""#, 10, true)]
+#[case::collector_with_its_own_pod(r#"instance="otel:8889",pod="otel-0",exported_instance="id-#""#, 10, true)]
+#[case::collector_on_each_node(r#"instance="otel-#:8889",pod="otel-#",exported_instance="id-#""#, 10, true)]
+#[case::broker_behind_a_collector(r#"instance="otel:8889",pod="otel-0",exported_instance="mq-#""#, 3, false)]
 #[case::recording_rule(r#"shard="a""#, 1, true)]
 #[case::relayed_for_another_workload(r#"instance="gpu",pod="exporter-a",exported_pod="db-#""#, 10, false)]
 #[case::broker_outside_the_cluster(r#"instance="mq-#:80""#, 1, false)]
@@ -224,4 +233,25 @@ async fn r2_unready_pods_keep_the_replicas_unless_another_workload_supplies_the_
     } else {
         scales_quietly_to(&env, &operator, 3).await;
     }
+}
+
+/// Mimir evaluates recording rules a minute late.
+#[rstest]
+#[case::guide(json!({"lookBackSeconds": 60}), 15)]
+#[case::own_limit(json!({"lookBackSeconds": 60, "maxSampleAgeSeconds": 60}), 10)]
+#[tokio::test]
+#[ignore = "slow: make test-extended"]
+async fn r1_look_back_of_a_recording_rule_does_not_make_its_late_samples_stale(
+    #[case] mut prometheus: Value,
+    #[case] expected: u32,
+) {
+    let mut store = Store::default();
+    store.add("job:requests:rate1m", (40, 1), 1500.0);
+    prometheus["query"] = json!("sum(job:requests:rate1m)");
+    let metric = json!({"name": "load", "prometheus": prometheus, "target": {"averageValue": 100}});
+    let (env, _operator) = store.start("", json!({"maxReplicas": 20, "metrics": [metric]})).await;
+    if expected == 10 {
+        env.wait_condition("web", "ScalingActive", "False", "MetricStale").await;
+    }
+    env.wait_wanted("StatefulSet", "web", expected).await;
 }

@@ -170,7 +170,7 @@ impl TenPods {
 
     /// Makes the first pods unready, and waits until the Rollout and the operator have noticed.
     async fn turn_unready(&self, count: usize, reported: &str) {
-        let status = json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}});
+        let status = crate::data::suppliers::failing_status();
         for (pod, _) in &self.pods[..count] {
             let command = format!("patch pod {pod} --subresource=status -p {status}");
             self.env.typed(&command, "").await.unwrap();

@@ -10,6 +10,7 @@ mod counted_twice;
 mod feed;
 pub(crate) mod healthy;
 pub(crate) mod lost;
+mod pair;
 mod pods;
 pub(crate) mod store;
 pub(crate) mod watch;

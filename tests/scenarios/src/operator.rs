@@ -31,6 +31,7 @@ pub(crate) struct Operator {
     readiness_loss: ReadinessLoss,
     /// The time since which the target has had fewer Ready replicas than desired.
     not_ready_since: Option<Timestamp>,
+    rollouts_since: Option<Timestamp>,
     memory: Memory,
     forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
@@ -122,6 +123,7 @@ impl Operator {
             readiness_loss: history.resume_readiness_loss(stored_loss, not_ready_since, at),
             history,
             not_ready_since,
+            rollouts_since: None,
             memory,
             forecasters,
             target_uid: status.map(|status| status.target_uid),
@@ -196,6 +198,7 @@ impl Operator {
     fn observe(&mut self, spec: &CompiledSpec, world: &World, now: SignedDuration) -> Target {
         self.note_readiness(spec, world, now);
         let target = &world.target;
+        self.rollouts_since = target.rollout().map(|_| self.rollouts_since.unwrap_or(self.clock(now)));
         let skew = world.skew + self.clock;
         let has_pods = world.object.spec.metrics.iter().any(|metric| metric.per_pod);
         let started = self.readiness_loss.started();
@@ -208,6 +211,7 @@ impl Operator {
                 has_old_replica_set: target.has_old_replica_set,
                 pods: has_pods.then(|| target.pods.at(now)),
                 rollout: target.rollout(),
+                rollouts_since: self.rollouts_since,
                 clock_skew: (skew.abs() > allowed_skew(spec.policy.interval)).then_some(skew),
                 standing: match world.object.mode {
                     Mode::Active => Standing::Acts,
@@ -234,6 +238,7 @@ impl Operator {
         let observed = ReadyReplicas {
             ready: target.ready(now),
             replicas: target.replicas,
+            running: target.running,
             template: Some(&template),
             version: &version,
             progress_deadline: Startup::PROGRESS_DEADLINE,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use autoscaler_core::probe::{down_as_it_began, had_series_before_the_range, is_fill_looked_at};
 use autoscaler_core::{Failure, Measured, Reading, Replicas};
 use autoscaler_promql::checks::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate};
-use autoscaler_promql::checks::{self, HISTORY, KnownPods, Origin, Store, Supplier};
+use autoscaler_promql::checks::{self, HISTORY, KnownPods, Origin, STILL_SAMPLED, Store, Supplier};
 use autoscaler_promql::plan::Correction;
 use autoscaler_promql::{Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
@@ -124,6 +124,11 @@ impl<'a> Probes<'a> {
         };
         let had = scope.iter().filter(|series| series.has_sample(at, HISTORY));
         let had: BTreeSet<_> = had.map(|series| target(&series.labels)).collect();
+        let has_succeeded = |up: &&Series| up.range(at, STILL_SAMPLED).iter().any(|(_, up)| *up > 0.0);
+        let succeeded = self.up().into_iter().filter(has_succeeded).map(|up| target(&up.labels));
+        let has_number = |it: &&&Series| it.range(at, STILL_SAMPLED).iter().any(|(_, value)| !value.is_nan());
+        let sampled = scope.iter().filter(has_number).filter(|_| !self.leaf().is_declared);
+        let sampled = &sampled.map(|it| target(&it.labels)).collect::<BTreeSet<_>>() - &succeeded.collect();
         let without_backend = &had & &self.without_backend(scope, at);
         Current {
             series: count(samples()),
@@ -134,7 +139,7 @@ impl<'a> Probes<'a> {
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
             // Only a status message uses this field.
             lacks_up: false,
-            down: &(&had & &self.down(at)) | &without_backend,
+            down: &(&(&had - &sampled) & &self.down(at)) | &without_backend,
             without_backend,
         }
     }
@@ -261,6 +266,11 @@ impl<'a> Store for Probes<'a> {
         Ok(count(&current - &earlier.map(|it| supplier(&it.labels)).collect()))
     }
 
+    async fn restarted(&self, scope: &Self::Scope, within: SignedDuration) -> Result<u64, Failure> {
+        let has_reset = |it: &&&Series| it.range(self.at, within).windows(2).any(|pair| pair[1].1 < pair[0].1);
+        Ok(count(scope.iter().filter(has_reset)))
+    }
+
     async fn supplier(&self, scope: &Self::Scope, mut pods: KnownPods<'_>) -> Result<Supplier, Failure> {
         if self.up().is_empty() {
             pods.peak_ready = Replicas::ZERO;
@@ -318,7 +328,11 @@ impl<'a> Store for Probes<'a> {
         let up = self.up();
         let current = || up.iter().filter_map(|up| up.instant(self.at));
         Ok(Scrapes {
-            up: own_pods(current().filter(|up| up.value > 0.0).map(|up| (up.labels, NOW))),
+            up: own_pods(
+                current()
+                    .filter(|up| up.value > 0.0)
+                    .map(|up| (up.labels, self.at - up.at)),
+            ),
             known: self.past_pods(&up).await?,
             jobs: current().map(|up| target(up.labels).job).collect(),
         })

@@ -105,6 +105,17 @@ fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Opt
     Some(INTERVAL * i32::try_from(evaluations).unwrap())
 }
 
+/// Returns the setup of the unchecked autoscaler. A late rate reads low, so for a scale-down its samples come on time, and
+/// its window is longer by their delay. Both autoscalers then remove their pods at the same time after a scrape, which
+/// decides how far Prometheus extrapolates the rates of those pods.
+fn reference(setup: &Setup, is_scale_up: bool) -> Setup {
+    let mut reference = setup.clone();
+    if !is_scale_up {
+        reference.window += std::mem::take(&mut reference.delay);
+    }
+    reference
+}
+
 /// Returns how much later than the unchecked autoscaler the target may reach its new replica count.
 fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
     // A series that has just ended looks alive for two scrapes (R2a). Counting it twice gets the unchecked autoscaler
@@ -113,8 +124,8 @@ fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
     let wait = match (is_scale_up, series_end) {
         (true, true) if setup.range.is_none() => setup.delay + setup.scrape * 3,
         (true, _) => SignedDuration::ZERO,
-        (false, true) => setup.delay + setup.scrape * 2 + WINDOW,
-        (false, false) => setup.delay + setup.scrape * 2,
+        (false, true) => setup.scrape * 2 + WINDOW,
+        (false, false) => setup.scrape * 2,
     };
     // A scale-down ends the series of the removed pods. If they were pushed, Prometheus extrapolates their rates, so the
     // total reads a few percent high for one range. That can keep the last surplus replica for another window.
@@ -190,10 +201,8 @@ proptest! {
         setup in untidy(),
         step in select(vec![(2, 6), (3, 4), (1, 7), (6, 2), (4, 3), (7, 1)]),
     ) {
-        // A late rate reads low without the checks, and so scales down too early to serve as the measure.
         let is_scale_up = step.1 > step.0;
-        let delay = if is_scale_up { setup.delay } else { SignedDuration::ZERO };
-        if let Some(plain) = reaction(&Setup { delay, ..setup.clone() }, step, false) {
+        if let Some(plain) = reaction(&reference(&setup, is_scale_up), step, false) {
             let due = plain + allowed_wait(&setup, is_scale_up);
             let checked = reaction(&setup, step, true);
             prop_assert!(checked.is_some_and(|checked| checked <= due), "{checked:#?}, but due after {due:#}");

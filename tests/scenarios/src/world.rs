@@ -67,6 +67,8 @@ pub(crate) struct Target {
     pub(crate) has_old_replica_set: bool,
     /// A number that grows with each pod that is replaced.
     pub(crate) replaced: u32,
+    /// The pods that are Ready or failing, if the world knows why the others are away.
+    pub(crate) running: Option<Replicas>,
 }
 
 impl World {
@@ -132,6 +134,7 @@ impl Target {
             template: 1,
             has_old_replica_set: false,
             replaced: 0,
+            running: None,
             pods: Pods::new(replicas, now),
         }
     }

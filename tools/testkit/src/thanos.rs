@@ -1,4 +1,4 @@
-//! A real Thanos Query that reads one Prometheus through a Thanos sidecar.
+//! A real Thanos Query that reads Prometheus servers through Thanos sidecars.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -12,20 +12,24 @@ use crate::ports::free_address;
 use crate::process::ProcessSpec;
 use crate::prometheus::Prometheus;
 
-/// A running Thanos Query and its sidecar. Dropping this stops both.
+/// A running Thanos Query and its sidecars. Dropping this stops them.
 #[derive(Debug)]
 pub struct Thanos {
     /// The address of the query API.
     pub address: SocketAddr,
-    _processes: [Component; 2],
+    /// The sidecar of each server.
+    pub sidecars: Vec<Component>,
+    _query: Component,
 }
 
 impl Thanos {
-    /// Starts both processes, with their logs in `directory`. The sidecar requires that `prometheus` has external labels.
-    pub async fn start(prometheus: &Prometheus, directory: &Path) -> anyhow::Result<Self> {
+    /// Starts the processes, with their logs in `directory`. Each server needs external labels, and those of a pair
+    /// differ in `replica`.
+    pub async fn start(servers: &[&Prometheus], directory: &Path) -> anyhow::Result<Self> {
         let program = Versions::Tested.locate(Program::Thanos)?;
         let spawn = |command: &str, http: SocketAddr, grpc: SocketAddr, arguments: &[String]| {
-            let spec = ProcessSpec::new("thanos", &program, directory.join(format!("thanos-{command}.log")))
+            let log = directory.join(format!("thanos-{command}-{}.log", http.port()));
+            let spec = ProcessSpec::new("thanos", &program, log)
                 .arg(command)
                 .args([format!("--http-address={http}"), format!("--grpc-address={grpc}")])
                 .args(arguments);
@@ -35,22 +39,31 @@ impl Thanos {
             };
             Component::spawn(spec, probe)
         };
-        let (store, address) = (free_address(), free_address());
+        let (mut sidecars, mut endpoints) = (Vec::new(), Vec::new());
+        for prometheus in servers {
+            let store = free_address();
+            let arguments = [
+                format!("--prometheus.url={}", prometheus.url()),
+                // The sidecar advertises no data until it has seen that Prometheus has some.
+                "--prometheus.get_config_interval=2s".to_owned(),
+            ];
+            let sidecar = spawn("sidecar", free_address(), store, &arguments)?;
+            sidecar.wait_ready().await?;
+            sidecars.push(sidecar);
+            // Use a strict endpoint, as the install guide recommends.
+            endpoints.push(json!({"address": store, "strict": true}));
+        }
         let arguments = [
-            format!("--prometheus.url={}", prometheus.url()),
-            // The sidecar advertises no data until it has seen that Prometheus has some.
-            "--prometheus.get_config_interval=2s".to_owned(),
+            format!("--endpoint.sd-config={}", json!({"endpoints": endpoints})),
+            "--query.replica-label=replica".to_owned(),
         ];
-        let sidecar = spawn("sidecar", free_address(), store, &arguments)?;
-        sidecar.wait_ready().await?;
-        // Use a strict endpoint, as the install guide recommends.
-        let endpoints = json!({"endpoints": [{"address": store, "strict": true}]});
-        let arguments = [format!("--endpoint.sd-config={endpoints}")];
+        let address = free_address();
         let query = spawn("query", address, free_address(), &arguments)?;
         query.wait_ready().await?;
         Ok(Self {
             address,
-            _processes: [query, sidecar],
+            sidecars,
+            _query: query,
         })
     }
 }

@@ -35,8 +35,9 @@ pub struct PrometheusQuery {
     pub query: String,
 
     /// The maximum age of the newest sample that the query reads, in seconds: 1 to 86400. The operator checks it before
-    /// it scales the target. If the sample is older, the reading is Stale and the target does not scale down. A few
-    /// scrape intervals are a good choice. Default: the query's lookback (see lookBackSeconds).
+    /// it scales the target. If the sample is older, the reading is Stale and scales neither up nor down. A few
+    /// scrape intervals are a good choice. Default: the longest range in the query, where a selector without a range
+    /// counts as 300, or lookBackSeconds if that is more.
     #[schemars(range(min = 1, max = MAX_DAY_SECONDS))]
     pub max_sample_age_seconds: Option<i32>,
 
@@ -120,13 +121,6 @@ impl PerPod {
 }
 
 impl PrometheusQuery {
-    /// Returns the maximum age of the newest sample: `maxSampleAgeSeconds` if it is set, otherwise `look_back`.
-    pub fn max_sample_age(&self, look_back: Seconds) -> Seconds {
-        self.max_sample_age_seconds
-            .and_then(|given| u32::try_from(given).ok())
-            .map_or(look_back, Seconds::new)
-    }
-
     /// Returns `lookBackSeconds`, which overrides the lookback derived from the query.
     pub fn look_back(&self) -> Option<Seconds> {
         self.look_back_seconds

@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use super::Pipeline;
 use crate::decision::LimitCause;
 use crate::history::Gap;
-use crate::{Direction, Limit, Replicas};
+use crate::{Direction, Limit, Replicas, Rollout, Startup};
 
 impl Pipeline<'_> {
     pub(super) fn lock(&mut self, wanted: Replicas) -> Replicas {
@@ -60,13 +60,19 @@ impl Pipeline<'_> {
 
     /// Returns the lock that does not depend on the metrics, if any.
     fn target_lock(&self) -> Option<LimitCause> {
-        let rollout = self
-            .observation
-            .rollout
-            .filter(|rollout| rollout.is_in_progress(self.now));
+        let rollout = self.observation.rollout.filter(|rollout| self.blocks(*rollout));
         let skew = self.observation.clock_skew.map(|skew| LimitCause::ClockSkew { skew });
         let pause = self.observation.has_invalid_pause.then_some(LimitCause::InvalidPause);
         rollout.map(LimitCause::Rollout).or(skew).or(pause)
+    }
+
+    /// Returns whether a rollout blocks scaling down. Consecutive rollouts block for ten minutes at most, unless the
+    /// controller has not seen the spec, or a `value` target's mean may include the zeros of starting pods (R8).
+    fn blocks(&self, rollout: Rollout) -> bool {
+        let since = self.observation.rollouts_since.unwrap_or(self.now);
+        let is_recent = self.now.duration_since(since) < Startup::PROGRESS_DEADLINE;
+        let has_no_limit = rollout == Rollout::GenerationLags || self.policy.has_value_target();
+        rollout.is_in_progress(self.now) && (is_recent || has_no_limit)
     }
 
     pub(super) fn is_rolling_out(&self) -> bool {

@@ -1,5 +1,5 @@
-//! The lock for unready replicas (R2). While fewer than half of the replicas were Ready within a query's lookback, the
-//! target does not scale down. After a smaller loss, it does only if the fewest that were Ready would be too many as
+//! The lock for unready replicas (R2). While fewer than half of the running pods were Ready within a query's lookback,
+//! the target does not scale down. After any other loss, it does only if the fewest that were Ready would be too many as
 //! well: those pods had spare capacity, so they turned no request away.
 //!
 //! New pods and an unfinished rollout (R18) also limit a scale-down. Only an outage enters the stabilization window.
@@ -85,7 +85,8 @@ impl Pipeline<'_> {
         if !self.observation.has_old_replica_set || self.is_rolling_out() || unready == Replicas::ZERO {
             return None;
         }
-        Some((winner, Cause::UnfinishedRollout { unready }))
+        let is_stuck = !self.observation.rollout.is_some_and(|it| it.is_in_progress(self.now));
+        Some((winner, Cause::UnfinishedRollout { unready, is_stuck }))
     }
 
     /// Returns the fewest replicas that a cause allows, or `None` if it does not concern unready or new pods.

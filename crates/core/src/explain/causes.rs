@@ -152,7 +152,19 @@ pub fn cause(cause: &Cause) -> String {
         Cause::MostlyUnready { is_outage: true } => {
             format!("an outage left fewer than half of the pods Ready, so the query may lack load; {FIND_CAUSE}")
         }
-        Cause::UnfinishedRollout { unready } => format!(
+        Cause::UnfinishedRollout {
+            unready,
+            is_stuck: false,
+        } => hold(
+            &format!(
+                "a rollout is in progress, and a scale-down could keep {unready} unready pods instead of Ready ones"
+            ),
+            "when the rollout has finished",
+        ),
+        Cause::UnfinishedRollout {
+            unready,
+            is_stuck: true,
+        } => format!(
             "a rollout is stuck or paused, and a scale-down would keep up to {unready} unready pods instead of Ready \
              ones; finish or undo the rollout"
         ),
@@ -161,8 +173,10 @@ pub fn cause(cause: &Cause) -> String {
             "when the new pods are scraped, and the removed ones have had time to stop",
         ),
         Cause::NewPods { percent } => hold(
-            &format!("the query lacks the first requests of new pods, and is assumed to read {percent} % too low"),
-            "within five minutes",
+            &format!(
+                "the query lacks the first requests of new or restarted pods, and is assumed to read {percent} % too low"
+            ),
+            "when their samples fill the query's range",
         ),
         Cause::ResumedPods { count } => hold(
             &format!(

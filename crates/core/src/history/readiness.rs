@@ -30,6 +30,8 @@ pub struct ReadyReplicas<'a> {
     pub ready: Option<Replicas>,
     /// The target's `spec.replicas`.
     pub replicas: Replicas,
+    /// The pods that are Ready, or that run and fail, if they have been counted. The others are absent or starting.
+    pub running: Option<Replicas>,
     /// The revision of the pod template, if the target's kind has one.
     pub template: Option<&'a str>,
     /// The target's `resourceVersion`.
@@ -39,6 +41,10 @@ pub struct ReadyReplicas<'a> {
 }
 
 impl ReadyReplicas<'_> {
+    /// The time after its start at which a pod that has not become Ready counts as failing. It is shorter than the default
+    /// stabilization window, so such pods are found before the load that they lack causes a scale-down.
+    pub const LONGEST_START: SignedDuration = SignedDuration::from_mins(4);
+
     /// Updates both states, or resets one that no metric needs, so that it causes no status writes. `look_back` is the
     /// longest of the queries that the lock applies to.
     pub fn record(

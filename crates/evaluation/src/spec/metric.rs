@@ -166,6 +166,7 @@ impl QueryMetric {
             Some(labels) => planned.with_pick(Pick(labels.clone()), shared_for),
             None => planned,
         };
+        let max_sample_age = prometheus.max_sample_age_seconds;
         let checks = ProbeContext {
             is_checked: metric.is_checked(),
             when_missing: metric.when_missing.map(Into::into),
@@ -174,7 +175,9 @@ impl QueryMetric {
                 pod: labels.pod_label().to_owned(),
                 namespace: labels.namespace_label().to_owned(),
             }),
-            ..ProbeContext::new(prometheus.max_sample_age(query.look_back_seconds()).duration())
+            ..ProbeContext::new(
+                max_sample_age.map_or(query.default_sample_age(), |age| SignedDuration::from_secs(age.into())),
+            )
         };
         Self {
             name,

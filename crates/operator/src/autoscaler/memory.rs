@@ -36,7 +36,9 @@ pub(crate) struct Memory {
     /// The writer that reverts the operator's changes, during a conflict (R22).
     pub reverter: Option<String>,
     /// The time when the target's rollout last made progress, and the number of updated replicas at that time.
-    pub rollout_since: Option<(Timestamp, Replicas)>,
+    pub rollout_progress: Option<(Timestamp, Replicas)>,
+    /// The time since which each observation has found a rollout (R18).
+    pub rollouts_since: Option<Timestamp>,
     /// Tracks since when the target has had fewer Ready replicas than desired. `None` while enough are Ready.
     pub shortage: Option<Shortage>,
     /// The cap of `maxReplicasFrom`, and the state of the data checks.
@@ -97,7 +99,8 @@ impl Memory {
             unconfirmed: None,
             confirmed: None,
             reverter: None,
-            rollout_since: None,
+            rollout_progress: None,
+            rollouts_since: None,
             denied_read: Denial::default(),
             denied_write: Denial::default(),
             shortage: Shortage::from_status(status),

@@ -144,7 +144,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     };
     readiness::note(memory, &spec, &mut target, &pods, now);
     let own = pods.as_ref().ok().and_then(Option::as_ref);
-    let went_on = memory.rollout_since.map(|(at, _)| at);
+    let went_on = memory.rollout_progress.map(|(at, _)| at);
     // A leaving member is expected to be unready.
     if input
         .replicas_after_leave
@@ -168,6 +168,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     Ok(Box::new(Seen {
         pods,
         rollout,
+        rollouts_since: memory.rollouts_since,
         clock_skew: clock_skew(context, &spec),
         readiness_loss: memory.readiness_loss.clone(),
         sources: memory.sources.clone(),
@@ -278,11 +279,13 @@ async fn note_sleep(input: &Input<'_>, memory: &mut Memory, spec: &CompiledSpec,
 
 fn rollout(memory: &mut Memory, target: &TargetView, now: Timestamp) -> Option<Rollout> {
     let Some(rollout) = target.rollout else {
-        memory.rollout_since = None;
+        memory.rollout_progress = None;
+        memory.rollouts_since = None;
         return None;
     };
-    let went_on = last_progress(rollout, memory.rollout_since, now);
-    memory.rollout_since = Some(went_on);
+    memory.rollouts_since.get_or_insert(now);
+    let went_on = last_progress(rollout, memory.rollout_progress, now);
+    memory.rollout_progress = Some(went_on);
     Some(with_default_deadline(rollout, went_on.0))
 }
 

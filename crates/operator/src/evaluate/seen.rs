@@ -24,6 +24,8 @@ pub(crate) struct Seen {
     pub readiness_loss: ReadinessLoss,
     /// The target's rollout, with its deadline.
     pub rollout: Option<Rollout>,
+    /// The time since which each observation has found a rollout.
+    pub rollouts_since: Option<Timestamp>,
     /// How far the operator's clock is ahead of the API server's, if that exceeds the limit (R17).
     pub clock_skew: Option<SignedDuration>,
     /// The metric sources that the queries are sent to.
@@ -62,6 +64,7 @@ impl Seen {
                 ready: self.target.ready,
                 pods: own.map(|pods| pods.iter().map(|own| own.pod.clone()).collect()),
                 rollout: self.rollout,
+                rollouts_since: self.rollouts_since,
                 startup: self.startup(),
                 has_old_replica_set: self.target.has_old_replica_set,
                 clock_skew: self.clock_skew,

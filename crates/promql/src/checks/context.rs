@@ -4,6 +4,7 @@ use autoscaler_core::history::ReadinessLoss;
 use autoscaler_core::{Cause, FAULT_DELAY, History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
+use super::KnownPods;
 use crate::pod_names::PodNames;
 use crate::response::PodLabels;
 
@@ -80,6 +81,15 @@ impl ProbeContext {
             return None;
         }
         self.readiness_loss.cause_within(period, self.workload.replicas)
+    }
+
+    /// Returns what tells the target's pods from other suppliers.
+    pub(super) fn known_pods(&self) -> KnownPods<'_> {
+        KnownPods {
+            names: self.pod_names.as_ref(),
+            addresses: &[],
+            peak_ready: self.readiness_loss.started().unwrap_or_default(),
+        }
     }
 
     /// Returns whether `whenMissing` or `whenNaN` makes this reading count as no load.

@@ -7,9 +7,8 @@ use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
-use super::facts::Current;
 use super::selected::Selected;
-use super::{ProbeContext, Store};
+use super::{ProbeContext, Store, Supplier};
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
 use crate::response::QueryResult;
 
@@ -135,7 +134,13 @@ pub(super) async fn for_double_count<S: Store>(
     let (Some(result), None) = (checked.reading.value(), &context.per_pod) else {
         return;
     };
-    let lingering = selectors.iter().find(|selected| may_linger(selected, context));
+    let mut lingering = None;
+    for selected in selectors {
+        if may_linger(store, selected, context).await {
+            lingering = Some(selected);
+            break;
+        }
+    }
     let changing = selectors.iter().find(|selected| has_partial_rates(selected));
     let Some(cause) = lingering.or(changing) else {
         return;
@@ -214,7 +219,10 @@ fn living_window<Scope>(selected: &Selected<'_, Scope>) -> Option<SignedDuration
 }
 
 /// Returns whether the result may include the full value of series that have ended.
-fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> bool {
+async fn may_linger<S: Store>(store: &S, selected: &Selected<'_, S::Scope>, context: &ProbeContext) -> bool {
+    if living_window(selected).is_none() {
+        return false;
+    }
     let current = &selected.current;
     let workload = context.workload;
     let is_silent = current.oldest.is_some_and(|oldest| selected.has_ended(oldest));
@@ -229,16 +237,17 @@ fn may_linger<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> 
     // More scrape targets with series than before usually means that a replaced pod is counted twice. But if there are
     // no more of them than replicas, an idle pod has only got its first series.
     let are_replicas = current.suppliers == current.pods.len() as u64 && current.suppliers <= replicas;
-    let has_surplus = current.suppliers_before > 0
-        && current.suppliers > explained.max(1)
-        && !are_new_replicas(current, context)
-        && !are_replicas;
-    living_window(selected).is_some() && (is_silent || is_only_in_range || has_surplus)
+    let has_surplus = current.suppliers_before > 0 && current.suppliers > explained.max(1) && !are_replicas;
+    is_silent || is_only_in_range || has_surplus && !are_new_replicas(store, selected, context).await
 }
 
 /// Returns whether a recent scale-up explains why the series have more suppliers than before. It explains neither a
 /// second exporter, nor more pods than replicas.
-fn are_new_replicas(current: &Current, context: &ProbeContext) -> bool {
+async fn are_new_replicas<S: Store>(store: &S, selected: &Selected<'_, S::Scope>, context: &ProbeContext) -> bool {
+    let Selected { scope, current, .. } = selected;
+    if !context.workload.has_scaled_up {
+        return false;
+    }
     let replicas = context.workload.replicas.get() as usize;
     let pods: BTreeSet<&str> = current.pods.iter().map(|pod| pod.pod.as_str()).collect();
     // An exporter's series can name the target's pods. If the exporter is replaced, each pod has two for one endpoint.
@@ -247,11 +256,20 @@ fn are_new_replicas(current: &Current, context: &ProbeContext) -> bool {
         .iter()
         .map(|pod| (&pod.pod, pod.target.endpoint()))
         .collect();
-    let may_be_replicas = match context.pod_names {
-        Some(_) => (1..=replicas).contains(&pods.len()) && endpoints.len() == current.pods.len(),
-        None => current.suppliers >= replicas as u64,
-    };
-    context.workload.has_scaled_up && may_be_replicas
+    if context.pod_names.is_none() {
+        return current.suppliers >= replicas as u64;
+    }
+    if !pods.is_empty() {
+        return pods.len() <= replicas && endpoints.len() == current.pods.len();
+    }
+    // Two suppliers can be one exporter and its successor.
+    let fewest = u64::from(context.workload.ready.get().max(3));
+    if !(fewest..=replicas as u64).contains(&current.suppliers) {
+        return false;
+    }
+    // The box keeps this rare probe out of every evaluation's future.
+    let supplier = Box::pin(store.supplier(scope, context.known_pods())).await;
+    supplier.is_ok_and(|it| it != Supplier::Other)
 }
 
 /// Returns whether some series in a `rate` cover only a part of its range. `VictoriaMetrics` counts such a series as if

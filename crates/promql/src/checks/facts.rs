@@ -67,7 +67,7 @@ pub struct PodSeries {
     pub pod: String,
     /// The scrape target.
     pub target: ScrapeTarget,
-    /// The age of the newest sample. Zero for `up` series and past series.
+    /// The age of the newest sample. Zero for past series.
     pub age: SignedDuration,
 }
 

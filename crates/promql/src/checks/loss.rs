@@ -182,7 +182,13 @@ fn unscraped<Scope>(
     let has_endpoint = |pod: &&PodSeries| endpoints.contains(&pod.target.endpoint());
     let with_port = names(scrapes.known.iter().filter(has_endpoint));
     let counts = |pod: &&PodSeries| has_endpoint(pod) || is_in_jobs(pod) && !with_port.contains(pod.pod.as_str());
-    let up = names(scrapes.up.iter().filter(counts));
+    let up = names(
+        scrapes
+            .up
+            .iter()
+            .filter(counts)
+            .filter(|up| !selected.has_ended(up.age)),
+    );
     let reached = (&up | &selected.pods_with_data()).difference(&down).count();
     Some(count_lacking(workload, reached, down.len()))
 }

@@ -39,10 +39,14 @@ const LONGEST_BACK_OFF: SignedDuration = SignedDuration::from_mins(10);
 /// is the share of the [`Namesakes`] that are up, or at least 1 if an exporter reports that its backend is down.
 const DOWN: &str = "down";
 
-/// The maximum length of a matcher that lists scrape targets. A probe contains it twice.
-const MAX_LIST_BYTES: usize = 3 << 10;
+/// The period in which a sample shows that a scrape target is reached although its scrapes fail. It covers a scrape
+/// interval of a minute, and ends before a blocked scale-down is a fault.
+pub const STILL_SAMPLED: SignedDuration = SignedDuration::from_secs(90);
+
+/// The maximum length of a matcher that lists scrape targets. A probe contains it three times.
+const MAX_LIST_BYTES: usize = 2560;
 /// The maximum length of a matcher for `up` series, which a probe can contain eight times.
-const MAX_SHORT_LIST_BYTES: usize = MAX_LIST_BYTES / 3;
+const MAX_SHORT_LIST_BYTES: usize = 1024;
 
 const SCRAPE_TARGET: [&str; 2] = ["job", "instance"];
 /// The labels that identify the supplier of a series. With cAdvisor, `id` is the container.
@@ -157,8 +161,24 @@ impl Probe<'_> {
 
     /// Returns the probe of the scrape targets that have series with these matchers.
     pub(crate) fn has_series_text(&self, matchers: &[String]) -> String {
-        let series = self.leaf.within(matchers).alone().instant(NOW);
-        row("has", &self.by("count", &SCRAPE_TARGET, &series))
+        let leaf = self.leaf.within(matchers).alone();
+        let has = row("has", &self.by("count", &SCRAPE_TARGET, &leaf.instant(NOW)));
+        // A recording rule has samples for a whole range after the last scrape.
+        if leaf.is_declared || leaf.selector.metric_name().contains(':') {
+            return has;
+        }
+        format!("{has} or {}", self.sampled_text(&leaf))
+    }
+
+    /// Returns the probe of the scrape targets that have new samples although all their scrapes failed. Thanos can take
+    /// `up` from one server of a pair, and the series from the other.
+    fn sampled_text(&self, leaf: &Leaf) -> String {
+        let highest = leaf.function_over_range("max_over_time", STILL_SAMPLED, NOW);
+        let (up, seconds, offset) = (self.jobs.up(NOW), STILL_SAMPLED.as_secs(), offset_text(leaf.offset));
+        let failed = format!("max by (job, instance) (max_over_time({up}[{seconds}s]{offset})) == 0");
+        // The comparison drops NaN.
+        let sampled = self.by("count", &SCRAPE_TARGET, &format!("({highest}) > -Inf"));
+        row("sampled", &format!("{sampled} and on (job, instance) {failed}"))
     }
 
     /// Returns the scrape targets in `rows` that are down beside one of their [`Namesakes`] that is up.
@@ -194,7 +214,8 @@ impl Probe<'_> {
         let has: BTreeSet<_> = rows.named("has").map(Row::target).collect();
         // An exporter that still has series has lost no data, even if its gauge is 0.
         let still_exporting = &current.without_backend & &has;
-        current.down = &(&current.down & &had) - &still_exporting;
+        let sampled: BTreeSet<_> = rows.named("sampled").map(Row::target).collect();
+        current.down = &(&current.down & &had) - &(&still_exporting | &sampled);
         current.without_backend = &current.without_backend & &current.down;
     }
 
@@ -486,8 +507,15 @@ impl Probe<'_> {
         row("new", &format!("{new} and {any}"))
     }
 
+    /// Returns the probe that counts the series that were reset `within` this time.
+    pub(crate) fn restarted_text(&self, within: SignedDuration) -> String {
+        let resets = self.leaf.function_over_range("resets", within, NOW);
+        row("restarted", &self.by("count", &[], &format!("({resets}) > 0")))
+    }
+
     /// Returns the probe of enough series within `span` to tell their [`Supplier`](super::Supplier): one that names a
-    /// pod of the target in a usual label, one of each `instance` that has none of these labels, and some others.
+    /// pod of the target in a usual label, one of each instance, and some others. Instances without a pod label have
+    /// their own limit, so that many others cannot displace them.
     pub(crate) fn suppliers_text(&self, span: SignedDuration) -> Option<String> {
         let had = |matchers: &[String]| {
             let leaf = self.leaf.alone().within(matchers);
@@ -497,7 +525,8 @@ impl Probe<'_> {
         let mut series: Vec<_> = own.map(|matcher| format!("topk(1, {})", had(&[matcher]))).collect();
         let unnamed = had(&POD_LABELS.map(|name| format!(r#"{name}="""#)));
         let instance = INSTANCE_LABELS.join(", ");
-        series.push(format!("topk({MAX_SERIES}, topk by ({instance}) (1, {unnamed}))"));
+        let of_each = |series| format!("topk({MAX_SERIES}, topk by ({instance}) (1, {series}))");
+        series.extend([unnamed, had(&[])].map(of_each));
         series.push(format!("topk({MAX_SERIES}, {})", had(&[])));
         Some(row("series", &series.join(" or ")))
     }

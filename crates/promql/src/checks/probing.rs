@@ -350,6 +350,11 @@ impl Store for Probes<'_> {
         Rows::new(&response)?.count("new")
     }
 
+    async fn restarted(&self, scope: &Scope, within: SignedDuration) -> Result<u64, Failure> {
+        let response = self.fetch(scope, |probe| Some(probe.restarted_text(within))).await?;
+        Rows::new(&response)?.count("restarted")
+    }
+
     async fn supplier(&self, scope: &Scope, mut pods: KnownPods<'_>) -> Result<Supplier, Failure> {
         // Only a scrape target is one process. Pods that push their series may all give the same `instance`.
         if !scope.jobs.names.is_subset(&scope.jobs.scraped) {
@@ -417,7 +422,7 @@ impl Store for Probes<'_> {
             let values = |probe: Probe<'_>, span| Some(probe.selected_values_text(span));
             responses.extend(self.fetch_with_past(&unshared, |_| None, values).await?);
         }
-        Ok(probe.scrapes(&Rows::of_all(&responses)?, replicas))
+        probe.scrapes(&Rows::of_all(&responses)?, replicas)
     }
 
     async fn last_sample(&self, scope: &Scope, target: &ScrapeTarget) -> Option<Timestamp> {

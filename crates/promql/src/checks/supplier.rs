@@ -1,6 +1,6 @@
 //! Decides who supplies a series: the target's pods, another workload, or an unknown one (R2).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use autoscaler_core::Replicas;
 
@@ -42,7 +42,7 @@ pub struct KnownPods<'a> {
 }
 
 impl KnownPods<'_> {
-    /// Returns who supplies these series. If series have no pod label, the caller must pass one for each instance.
+    /// Returns who supplies these series. The caller must pass at least one for each instance.
     pub fn supplier(&self, series: &[SeriesLabels<'_>]) -> Supplier {
         let pattern = self.names.and_then(PodNames::regex);
         let is_own = |value| self.has_address(value) || pattern.as_ref().is_some_and(|it| it.is_match(value));
@@ -50,13 +50,26 @@ impl KnownPods<'_> {
             return Supplier::Own;
         }
         let mut instances = BTreeSet::new();
+        let mut instance_of_pod = BTreeMap::new();
         for labels in series {
-            if !labels.iter().any(|(name, _)| POD_LABELS.contains(name)) {
-                let value = |label| labels.iter().find(|(name, _)| *name == label).map(|(_, value)| *value);
-                if value("instance").is_none() {
-                    return Supplier::Unknown;
+            let value = |label| labels.iter().find(|(name, _)| *name == label).map(|(_, value)| *value);
+            let [pod, relayed_pod @ ..] = POD_LABELS.map(value);
+            if relayed_pod.iter().any(Option::is_some) {
+                continue;
+            }
+            match (pod, INSTANCE_LABELS.map(value)) {
+                // With `honor_labels`, a collector's pod has several instances that are no scrape targets.
+                (Some(pod), [instance, None]) => {
+                    let has_several = *instance_of_pod.entry(pod).or_insert(instance) != instance;
+                    if has_several && self.peak_ready == Replicas::ZERO {
+                        return Supplier::Unknown;
+                    }
                 }
-                instances.insert(INSTANCE_LABELS.map(value));
+                (_, [None, _]) => return Supplier::Unknown,
+                // Beside `exported_instance`, the label `pod` names the collector.
+                (_, process) => {
+                    instances.insert(process);
+                }
             }
         }
         // If the target's pods supplied these series, each would be an instance. At `MAX_SERIES`, the probe may have left

@@ -1,4 +1,4 @@
-//! Finds the target's pods that are part of a result, but with less than their load (R2, R10).
+//! Finds the pods that are part of a result, but with less than their load (R2, R10).
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use autoscaler_core::{Cause, Failure, Measured};
 use jiff::SignedDuration;
 
 use super::selected::Selected;
-use super::{KnownPods, NEW_FOR, ProbeContext, Store, Supplier, loss};
+use super::{NEW_FOR, ProbeContext, Store, Supplier, loss};
 use crate::plan::LOOKBACK_DELTA;
 
 /// How long a recovered replica counts for a selector without a range. That reads only the newest sample, so the pod
@@ -48,20 +48,26 @@ pub(super) async fn find<S: Store>(
     Ok(causes)
 }
 
-/// Reports how much a total of rates may lack, up to a half. A new pod has no rate until it has been discovered and
-/// scraped twice, so it misses up to three scrape intervals.
+/// Reports how much a total of rates may lack, up to a half. A new supplier has no rate until it has been discovered and
+/// scraped twice, so it misses up to three scrape intervals. One that restarts loses as much.
 async fn new_pods<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Result<Option<Cause>, Failure> {
     let (Some(range), Some(interval), Ok(counts)) = (selected.leaf.range, selected.interval, &selected.range) else {
         return Ok(None);
     };
-    let has_begun = counts.series > counts.series_before || counts.is_uneven();
-    if !has_begun || selected.current.pods.is_empty() {
-        return Ok(None);
-    }
-    let within = range.clamp(NEW_FOR, LOOKBACK_DELTA);
-    let new = store.new_suppliers(&selected.scope, within).await?;
     let of_one_pod = interval.as_millis().saturating_mul(300) / range.as_millis().max(1);
-    let percent = of_one_pod.saturating_mul(new.into()) / i128::from(selected.current.suppliers.max(1));
+    let share = |part: u64, all: u64| of_one_pod.saturating_mul(part.min(all).into()) / i128::from(all.max(1));
+    let Selected { scope, current, .. } = selected;
+    let mut percent = 0;
+    if counts.series > counts.series_before || counts.is_uneven() {
+        let new = store.new_suppliers(scope, range.clamp(NEW_FOR, LOOKBACK_DELTA)).await?;
+        percent = share(new, current.suppliers);
+    }
+    let is_counter = matches!(selected.leaf.rate_function, Some("rate" | "increase"));
+    if is_counter && range <= LOOKBACK_DELTA && counts.min_samples < counts.max_samples_before {
+        // `resets` needs the last sample before the restart, which leaves the range before the gap does.
+        let restarted = store.restarted(scope, range + NEW_FOR).await?;
+        percent = of_one_pod.min(percent + share(restarted, current.series));
+    }
     let percent = u32::try_from(percent.min(50)).unwrap_or_default();
     Ok((percent > 0).then_some(Cause::NewPods { percent }))
 }
@@ -72,11 +78,7 @@ pub(super) async fn unready_replicas<S: Store>(
     selectors: &[Selected<'_, S::Scope>],
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
-    let pods = KnownPods {
-        names: context.pod_names.as_ref(),
-        addresses: &[],
-        peak_ready: context.readiness_loss.started().unwrap_or_default(),
-    };
+    let pods = context.known_pods();
     let mut longest_first: Vec<_> = selectors.iter().map(|it| (recovery(it), it)).collect();
     longest_first.sort_by_key(|(period, _)| Reverse(*period));
     for (period, Selected { scope, current, .. }) in longest_first {

@@ -33,7 +33,7 @@ pub(crate) struct Indexed {
 struct Index {
     names: Vec<String>,
     hasher: RandomState,
-    /// For each series, the hash of its values for `names`, and its position. Sorted, to allow a binary search by hash.
+    /// For each series, the hash of its lowercase values for `names`, and its position. Sorted for a binary search.
     order: Vec<(u64, usize)>,
     /// The labels in `names` that no series has.
     unknown: Vec<String>,
@@ -47,7 +47,8 @@ impl Indexed {
         }
     }
 
-    /// Returns the response with only the series that match `pick`.
+    /// Returns the response with only the series that match `pick`. If none does, the case of the values is ignored,
+    /// because Azure Monitor may change it.
     pub(crate) fn picked(&self, pick: &Pick) -> Answer {
         let Value::Vector(series) = &self.whole.value else {
             return Answer::clone(&self.whole);
@@ -56,13 +57,20 @@ impl Indexed {
         let wanted = || pick.0.values().map(String::as_str);
         let sought = hash(&index.hasher, wanted());
         let first = index.order.partition_point(|(found, _)| *found < sought);
-        let picked = index.order[first..]
+        let similar = index.order[first..]
             .iter()
             .take_while(|(found, _)| *found == sought)
-            .map(|(_, position)| &series[*position])
-            .filter(|series| values(series, &index.names).eq(wanted()));
+            .map(|(_, position)| &series[*position]);
+        let matching = |is_equal: fn(&str, &str) -> bool| -> Vec<Series> {
+            let matches = |one: &&Series| values(one, &index.names).zip(wanted()).all(|(a, b)| is_equal(a, b));
+            similar.clone().filter(matches).cloned().collect()
+        };
+        let mut picked = matching(str::eq);
+        if picked.is_empty() {
+            picked = matching(str::eq_ignore_ascii_case);
+        }
         Answer {
-            value: Value::Vector(picked.cloned().collect()),
+            value: Value::Vector(picked),
             warned: self.whole.warned,
         }
     }
@@ -129,7 +137,7 @@ fn values<'a>(series: &'a Series, names: &'a [String]) -> impl Iterator<Item = &
 
 fn hash<'a>(hasher: &RandomState, values: impl Iterator<Item = &'a str>) -> u64 {
     let mut state = hasher.build_hasher();
-    values.for_each(|value| value.hash(&mut state));
+    values.for_each(|value| value.to_ascii_lowercase().hash(&mut state));
     state.finish()
 }
 

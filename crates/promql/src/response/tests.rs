@@ -99,6 +99,25 @@ fn r3_info_annotations_do_not_make_a_reading_partial() {
 }
 
 #[test]
+fn r3_note_about_sort_and_advice_that_thanos_has_prefixed_are_no_warnings() {
+    let counter = r#"PromQL info: metric might not be a counter, name does not end in _total/_sum/_count/_bucket: "m""#;
+    let sort = "PromQL warning: sort is ineffective for range queries since results are always ordered by labels (1:1)";
+    let lost = "fetch series for {replica=\"a\"}: rpc error: code = Unavailable";
+    let remote = |notes: &[&str]| format!("remote query warning (eu:10901): {}", notes.join(", "));
+    for advice in [sort.to_owned(), remote(&[counter]), remote(&[counter, sort, counter])] {
+        assert!(is_info(&advice), "{advice}");
+    }
+    for warning in [
+        remote(&[lost]),
+        remote(&[counter, lost]),
+        remote(&[sort, lost]),
+        remote(&[lost, counter]),
+    ] {
+        assert!(!is_info(&warning), "{warning}");
+    }
+}
+
+#[test]
 fn r3_warning_is_detected_even_if_the_response_also_has_an_info_annotation() {
     let texts = r#"["PromQL info: x","PromQL warning: bucket label \"le\" is missing"]"#;
     let body = vector(SEVEN).replace(r#""status""#, &format!(r#""warnings":{texts},"status""#));

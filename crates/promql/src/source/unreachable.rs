@@ -53,6 +53,9 @@ fn tls_problem(error: &rustls::Error) -> &'static str {
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "the TLS certificate of the source is not valid for the host in its URL"
             }
+            CertificateError::Other(other) if other.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity) => {
+                "the TLS certificate of the source is that of a CA (CA:TRUE): give the source one with CA:FALSE"
+            }
             _ => "the TLS certificate of the source is not trusted: configure the CA file of its issuer",
         },
         rustls::Error::InvalidMessage(_) => "the source does not respond with TLS, so its URL may need http://",

@@ -24,9 +24,9 @@ async fn r2_rate_waits_for_a_full_range_after_an_outage_beside_a_healthy_namesak
     let source = store.start().await;
     let checked = source.check("sum(rate(cpu[15m]))", &context("worker", 2)).await;
     assert_eq!(outcome(&checked), "Partial RangeNotFull", "{checked:?}");
-    // The scrape target of these series stayed up, and its namesake is down for good.
+    // The scrape target of these series stayed up, and its namesake is down for good. So they only count as new.
     let checked = source.check("sum(rate(rare[15m]))", &context("worker", 2)).await;
-    assert_eq!(outcome(&checked), "Fresh", "{checked:?}");
+    assert_eq!(outcome(&checked), "Fresh NewPods", "{checked:?}");
 }
 
 #[tokio::test]

@@ -180,3 +180,33 @@ async fn r1_scrape_target_that_is_down_is_found_in_a_job_that_has_just_begun() {
     server.wait_for("count(load)", |series| series < 2.0).await;
     assert_eq!(outcome(&checked(&client, &query, &context).await), "Partial TargetDown");
 }
+
+/// A scraper that dies writes no staleness markers, so its `up` series stay 1.
+#[tokio::test]
+async fn r2_pods_whose_up_series_get_no_samples_count_as_not_scraped() {
+    let store = two_pods().pod("web-2", (LONG_AGO, 1)).pod("web-3", (LONG_AGO, 1));
+    let store = store.pod("idle-0", (LONG_AGO, NOW)).pushing("idle-1", (LONG_AGO, 1));
+    let source = store.up("idle-1", (LONG_AGO, NOW), true).start().await;
+    for (name, replicas, missing) in [("web", 4, Some(2)), ("web", 2, None), ("idle", 2, None)] {
+        let query = format!(r#"sum(rate(requests{{job="{name}"}}[5m]))"#);
+        let checked = source.check(&query, &context(name, replicas)).await;
+        let found = checked.causes.iter().find_map(Cause::missing_pods);
+        assert_eq!(found, missing.map(Replicas::new), "{replicas} of {name}: {checked:?}");
+    }
+}
+
+/// Thanos can take `up` from the server of a pair that fails to scrape, and the series from the other.
+#[tokio::test]
+async fn r2_scrape_target_whose_series_get_samples_is_not_down() {
+    let mut store = two_pods().up("web-2", (LONG_AGO, NOW), false);
+    store = store.pushing("web-2", (LONG_AGO, NOW));
+    store = store.gauge(&of_pod("ended", "web-2"), (LONG_AGO, 2), 1.0);
+    store = store.gauge(&of_pod("instance:requests:rps", "web-2"), (LONG_AGO, NOW), 1.0);
+    let source = store.start().await;
+    source.both_are("Fresh", &context("web", 3)).await;
+    source.both_are("Fresh", &context("worker", 3)).await;
+    for query in ["sum(ended)", "sum(instance:requests:rps)"] {
+        let checked = source.check(query, &context("worker", 3)).await;
+        assert_eq!(outcome(&checked), "Partial TargetDown", "{query}");
+    }
+}

@@ -85,3 +85,77 @@ async fn r2_probes_quote_metric_and_label_names_that_contain_dots() {
         );
     }
 }
+
+/// Each restart costs one scrape, and resets the counter.
+#[tokio::test]
+async fn r2_restarted_suppliers_limit_a_scale_down_by_their_share() {
+    let cases = [
+        ("both", 2, 2, Some(15)),
+        ("one", 20, 1, None),
+        ("relayed", 20, 1, None),
+        ("none", 2, 0, None),
+    ];
+    let mut store = Store::default();
+    for (job, pods, restarted, _) in cases {
+        for pod in 0..pods {
+            let series = match job {
+                "relayed" => format!(r#"requests{{job="relayed",instance="otel",exported_instance="{pod}"}}"#),
+                _ => of_pod("requests", &format!("{job}-{pod}")),
+            };
+            store = store.up(&format!("{job}-{pod}"), (LONG_AGO, NOW), true);
+            if pod >= restarted {
+                store = store.counter(&series, (LONG_AGO, NOW));
+                continue;
+            }
+            for (from, to) in [(1800, 60), (30, 0)] {
+                let lived = (Duration::from_secs(from), Duration::from_secs(to));
+                store.0 = store
+                    .0
+                    .with_history_until(&series, lived, STEP, |age| 100.0 * age.as_secs_f64());
+            }
+        }
+    }
+    let source = store.start().await;
+    for (job, _, _, percent) in cases {
+        let query = format!(r#"sum(rate(requests{{job="{job}"}}[5m]))"#);
+        let mut checked = source.check(&query, &context("worker", 6)).await;
+        checked.causes.retain(|it| !matches!(it, Cause::CountedTwice { .. }));
+        let expected = Vec::from_iter(percent.map(|percent| Cause::NewPods { percent }));
+        assert_eq!(checked.causes, expected, "{job}");
+    }
+}
+
+/// After a scale-up to six replicas, two suppliers have become four. In each case, `#` stands for a supplier's number.
+#[tokio::test]
+async fn r2a_series_of_new_replicas_are_no_copies_whichever_label_names_the_pod() {
+    let cases = [
+        ("named", r#"kube_pod="web-#""#, "Fresh"),
+        ("unnamed", r#"zone="a""#, "Fresh"),
+        ("foreign", r#"pod="exporter-#""#, "Fresh CountedTwice"),
+        (
+            "relayed",
+            r#"pod="exporter-#",exported_pod="web-0""#,
+            "Fresh CountedTwice",
+        ),
+    ];
+    let mut options = PrometheusOptions::default();
+    for (name, label, _) in cases {
+        // The relay is one exporter and its successor.
+        let suppliers = if name == "relayed" { 2 } else { 4 };
+        for (number, age) in [LONG_AGO, NOW, LONG_AGO, NOW].into_iter().take(suppliers).enumerate() {
+            let labels = format!(r#"job="{name}",instance="10.0.0.#:80",{label}"#).replace('#', &number.to_string());
+            for metric in ["up", name] {
+                let (ago, step) = (Duration::from_mins(age), Duration::from_mins(1));
+                options = options.with_history(format!("{metric}{{{labels}}}"), ago, step, |_| 1.0);
+            }
+        }
+    }
+    let source = Store(options).start().await;
+    let mut context = context("web", 6);
+    context.workload.ready = Replicas::new(4);
+    context.workload.has_scaled_up = true;
+    for (name, _, expected) in cases {
+        let checked = source.check(&format!("sum({name})"), &context).await;
+        assert_eq!(outcome(&checked), expected, "{name}: {checked:?}");
+    }
+}

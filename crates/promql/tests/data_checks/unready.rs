@@ -66,6 +66,10 @@ async fn r2_unready_replicas_lock_unless_the_series_name_other_pods() {
     for (name, labels, _) in cases {
         store = store.gauge(&format!("{name}{labels}"), (LONG_AGO, NOW), 1.0);
     }
+    for pod in 0..10 {
+        let honored = format!(r#"honored{{job="web",instance="id-{pod}",pod="collector-0"}}"#);
+        store = store.gauge(&honored, (LONG_AGO, NOW), 1.0);
+    }
     let source = store.start().await;
     let context = with_unready("web", 8);
     for (name, _, locks) in cases {
@@ -74,6 +78,7 @@ async fn r2_unready_replicas_lock_unless_the_series_name_other_pods() {
     }
     for (query, expected) in [
         (r#"sum({__name__=~"foreign|otlp"})"#, "Fresh MostlyUnready"),
+        ("sum(honored)", "Fresh MostlyUnready"),
         ("vector(1)", "Fresh"),
     ] {
         assert_eq!(outcome(&source.check(query, &context).await), expected, "{query}");

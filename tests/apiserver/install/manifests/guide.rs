@@ -107,7 +107,7 @@ async fn each_documented_overlay_renders_the_expected_settings() {
         },
         {
             "PROMETHEUS_HEADER": "X-Scope-OrgID=tenant",
-            "PROMETHEUS_QUERY_PARAMETER": "dedup=true\npartial_response=false",
+            "PROMETHEUS_QUERY_PARAMETER": "dedup=true\ntimeout=10s",
             "PROMETHEUS_URL": "http://mimir-query-frontend.mimir.svc:8080/prometheus",
         },
         plain,

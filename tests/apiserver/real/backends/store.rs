@@ -51,8 +51,7 @@ impl Backend {
     pub(super) const fn parameter(self) -> Option<(&'static str, &'static str)> {
         match self {
             Self::VictoriaMetrics => Some(("nocache", "1")),
-            Self::Thanos => Some(("partial_response", "false")),
-            Self::Scrape | Self::RemoteWrite | Self::Otlp => None,
+            Self::Scrape | Self::RemoteWrite | Self::Otlp | Self::Thanos => None,
         }
     }
 }
@@ -79,7 +78,7 @@ impl Store {
             }
             Backend::Thanos => {
                 let prometheus = prometheus(rule, flag, directory).await;
-                let thanos = Thanos::start(&prometheus, directory).await.unwrap();
+                let thanos = Thanos::start(&[&prometheus], directory).await.unwrap();
                 Servers::Prometheus(prometheus, Some(Box::new(thanos)))
             }
         };

@@ -21,6 +21,7 @@ use super::feed::{Feed, Instance};
 use super::pods::{Export, MonitoredPod, Pods, Share};
 use super::store::{Backend, Store};
 use super::watch::watch;
+use crate::data::suppliers::failing_status;
 use crate::shared::plane;
 use crate::test_env::{Operator, TestEnv};
 
@@ -94,7 +95,7 @@ pub(super) fn serve(pod: &Exporter, share: Share) {
 /// Returns a metric with a target of 50 per replica.
 pub(super) fn metric(query: &str) -> Value {
     // Without `lookBackSeconds`, a selector without a range would look back the full 5 minutes.
-    let prometheus = json!({"query": query, "lookBackSeconds": RANGE});
+    let prometheus = json!({"query": query, "lookBackSeconds": RANGE, "maxSampleAgeSeconds": RANGE});
     json!({"name": "load", "prometheus": prometheus, "target": {"averageValue": 50}})
 }
 
@@ -235,8 +236,12 @@ impl Workload {
 
     /// Changes the status of a pod, as its kubelet would.
     pub(super) async fn set_pod_status(&self, name: &str, phase: &str, is_ready: bool) {
-        let ready = json!({"type": "Ready", "status": if is_ready { "True" } else { "False" }});
-        let patch = Patch::Strategic(json!({"status": {"phase": phase, "conditions": [ready]}}));
+        let mut patch = failing_status();
+        if is_ready {
+            patch = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
+        }
+        patch["status"]["phase"] = json!(phase);
+        let patch = Patch::Strategic(patch);
         let pods = self.api::<Pod>();
         pods.patch_status(name, &PatchParams::default(), &patch).await.unwrap();
     }

@@ -184,7 +184,7 @@ impl Service {
             .iter()
             .find(|(_, (position, _))| *position == self.failed as usize)
             .unwrap();
-        let patch = Patch::Strategic(json!({"status": {"conditions": [{"type": "Ready", "status": "False"}]}}));
+        let patch = Patch::Strategic(crate::data::suppliers::failing_status());
         let pods = self.env.api("Pod");
         pods.patch_status(name, &PatchParams::default(), &patch).await.unwrap();
         self.failed += 1;

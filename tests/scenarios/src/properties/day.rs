@@ -43,6 +43,8 @@ pub(super) enum Fault {
         pause: i32,
         rounds: i32,
     },
+    /// A share of the nodes is lost, and the new pods stay Pending for `length`.
+    LostNodes { percent: u32, capacity: u32, length: i32 },
 }
 
 fn evaluations(time: SignedDuration) -> i32 {
@@ -61,11 +63,17 @@ struct Step {
     ready: u32,
     /// The replicas that have been Ready at the same time.
     started: u32,
+    /// The pods that are Ready or failing.
+    running: u32,
+    /// The pods that have been created so far.
+    created: u32,
+    /// Whether any pod has run for two scrapes.
+    has_scraped_pod: bool,
     needed: u32,
     /// Whether a pod is starting, or is yet to be replaced.
     is_changing: bool,
-    /// Whether the Ready pods serve less than they are asked to.
-    is_slow: bool,
+    /// The replicas that the served load needs, if the Ready pods are slow.
+    slowly_served: Option<u32>,
     desired: u32,
     ready_after: u32,
     warns: bool,
@@ -74,7 +82,7 @@ struct Step {
 
 impl Step {
     fn is_mostly_unready(&self) -> bool {
-        self.ready * 2 < self.started
+        self.ready == 0 || self.ready * 2 < self.started.min(self.running)
     }
 }
 
@@ -120,6 +128,7 @@ impl<'a> Record<'a> {
             let desired = world.run(INTERVAL).last().unwrap();
             let ready = u32::try_from(world.ready_before).unwrap();
             started = started.max(ready).min(replicas);
+            let slow_capacity = world.loss().and_then(Loss::capacity).filter(|it| *it < 100);
             let workload = &world.workload;
             let is_changing =
                 workload.serial > serial || workload.outdated() > 0 || workload.ready() < workload.pods.len();
@@ -127,10 +136,13 @@ impl<'a> Record<'a> {
                 replicas,
                 ready,
                 started,
+                running: u32::try_from(world.running_before).unwrap(),
+                created: workload.serial,
+                has_scraped_pod: world.had_scraped_pod,
                 ready_after: u32::try_from(workload.ready()).unwrap(),
                 needed: world.needed,
                 is_changing,
-                is_slow: matches!(world.loss(), Some(Loss::Outage { capacity: ..100, .. })),
+                slowly_served: slow_capacity.map(|capacity| ready * capacity / 100),
                 desired,
                 warns: world.warns(),
                 summary: world.summary.clone(),
@@ -177,15 +189,12 @@ impl<'a> Record<'a> {
     /// Checks that each scale-down leaves the Ready pods that the load needs.
     fn keeps_needed_pods(&self) -> Result<(), String> {
         for (evaluation, step) in self.steps.iter().enumerate() {
-            // R2 states that limit: slow pods look like spare capacity, unless most pods are unready.
-            if self
-                .recent(evaluation)
-                .iter()
-                .any(|it| it.is_slow && !it.is_mostly_unready())
-            {
-                continue;
-            }
-            let needed = self.recent(evaluation).iter().map(|it| it.needed).min().unwrap();
+            // R2 states that limit: unless most pods fail, only the load that slow pods serve counts, as with the HPA.
+            let needs = |it: &Step| match it.slowly_served {
+                Some(served) if !it.is_mostly_unready() => served.min(it.needed),
+                _ => it.needed,
+            };
+            let needed = self.recent(evaluation).iter().map(needs).min().unwrap();
             let is_too_few = |pods: u32| pods * 100 < needed * self.least_percent();
             // R2 states that limit too: the pods of a scale-up hide that older ones are restarting.
             let has_grown = self.steps[..evaluation].iter().any(|it| it.desired > it.replicas);
@@ -217,17 +226,17 @@ impl<'a> Record<'a> {
         {
             return self.fail(begins + 12, "the outage caused no Warning");
         }
-        // With `perPod`, a quick rollout can leave no pod that has a rate yet.
-        match self
-            .steps
-            .iter()
-            .position(|step| step.warns && !step.summary.contains("no series"))
-        {
-            Some(evaluation) if self.is_healthy() && !self.setup.keeps_instance => {
-                self.fail(evaluation, "routine work caused a Warning")
-            }
+        match self.steps.iter().position(|step| step.warns && !self.may_warn(step)) {
+            Some(evaluation) if self.is_healthy() => self.fail(evaluation, "routine work caused a Warning"),
             _ => Ok(()),
         }
+    }
+
+    /// Returns whether R2 states that routine work can cause this Warning.
+    fn may_warn(&self, step: &Step) -> bool {
+        let lacks_data = ["no successful scrape", "were interrupted"].map(|it| step.summary.contains(it));
+        self.setup.keeps_instance && lacks_data.contains(&true)
+            || !step.has_scraped_pod && step.summary.contains("no series")
     }
 
     /// Checks that the surplus replicas go one lookback after the last pod has started, without another window.
@@ -247,7 +256,7 @@ impl<'a> Record<'a> {
             }
             Supplier::Mean => false,
         };
-        if !self.is_healthy() || !is_measured || self.setup.keeps_instance || needed >= before {
+        if !self.is_healthy() || !is_measured || needed >= before {
             return Ok(());
         }
         // The load that moves to a new pod counts twice for a while. In a gauge, or in the mean of the pods that had
@@ -260,7 +269,14 @@ impl<'a> Record<'a> {
             most + 1
         };
         let due = self.due.unsigned_abs() as usize;
-        match (due..=last).find(|evaluation| self.is_calm(*evaluation)) {
+        // Pods that continue the series of their predecessors look like failed scrapes, which enter the window (R2).
+        let window = if self.setup.keeps_instance {
+            evaluations(self.setup.window * 11 / 10)
+        } else {
+            0
+        };
+        let calm = (due..=last).find(|evaluation| self.is_calm(*evaluation));
+        match calm.map(|calm| last.min(calm + window.unsigned_abs() as usize)) {
             // R10 makes each further step wait for a range.
             Some(calm) if self.steps[calm].summary.contains("before the last scale-down") => Ok(()),
             Some(calm) if self.steps[..=calm].iter().all(|step| step.desired > most) => {
@@ -300,6 +316,25 @@ impl<'a> Record<'a> {
         steps.iter().map(|step| step.desired).min().unwrap()
     }
 
+    /// Returns the replicas that R2 keeps when the scale-down is due: a rate lacks three scrape intervals of each new
+    /// pod, and at most half of the load.
+    pub(super) fn needed_with_new_pods(&self) -> u32 {
+        let recent = self.recent(self.due.unsigned_abs() as usize);
+        let (first, last) = (&recent[0], &recent[recent.len() - 1]);
+        let of_one_pod = self
+            .setup
+            .range
+            .map_or(0, |range| 300 * self.setup.scrape.as_secs() / range.as_secs());
+        let lacking = (u32::try_from(of_one_pod).unwrap() * (last.created - first.created) / last.replicas).min(50);
+        (self.day.needed * 100).div_ceil(100 - lacking)
+    }
+
+    /// Describes the day up to the time at which the scale-down is due.
+    pub(super) fn describe_due(&self) -> String {
+        let due = self.due.unsigned_abs() as usize;
+        self.fail(due, "too many replicas stayed").unwrap_err()
+    }
+
     pub(super) fn has_warned(&self) -> bool {
         self.steps.iter().any(|step| step.warns)
     }
@@ -312,6 +347,14 @@ fn begin(fault: Fault, world: &mut Monitored) {
             world.lose(Loss::QueryFails, seconds(0), INTERVAL * length);
             // It responds before it has discovered its scrape targets.
             world.lose(Loss::AllSamplesStop, seconds(0), INTERVAL * length + seconds(10));
+        }
+        Fault::LostNodes {
+            percent,
+            capacity,
+            length,
+        } => {
+            let room = world.workload.pods.len() * (100 - percent as usize) / 100;
+            world.lose(Loss::NoRoom { room, capacity }, seconds(0), INTERVAL * length);
         }
         Fault::Outage {
             percent,

@@ -140,6 +140,21 @@ pub(super) enum Loss {
         up_to: u32,
         capacity: u32,
     },
+    /// The nodes have room for only `room` pods, each of which serves up to `capacity`.
+    NoRoom {
+        room: usize,
+        capacity: u32,
+    },
+}
+
+impl Loss {
+    /// Returns the most that a Ready pod serves, if that is limited.
+    pub(super) const fn capacity(self) -> Option<u32> {
+        match self {
+            Self::Outage { capacity, .. } | Self::NoRoom { capacity, .. } => Some(capacity),
+            _ => None,
+        }
+    }
 }
 
 /// A world with an operator, a workload and its series.
@@ -153,6 +168,10 @@ pub(super) struct Monitored {
     pub summary: String,
     /// The Ready pods that the last evaluation found.
     pub ready_before: usize,
+    /// The pods that it found Ready or failing.
+    pub running_before: usize,
+    /// Whether it found a pod that has run for two scrapes.
+    pub had_scraped_pod: bool,
     now: SignedDuration,
     losses: Vec<(Loss, Range<SignedDuration>)>,
     pub workload: Workload,
@@ -175,6 +194,8 @@ impl Monitored {
             world,
             summary: String::new(),
             ready_before: 0,
+            running_before: 0,
+            had_scraped_pod: true,
             now: SignedDuration::ZERO,
             losses: Vec::new(),
             workload: Workload::new(setup.strategy),
@@ -202,6 +223,9 @@ impl Monitored {
             let outcome = self.operator.evaluate(&mut self.world, self.now);
             self.summary = outcome.summary.unwrap_or_default();
             self.ready_before = self.workload.ready();
+            self.running_before = self.workload.running();
+            let earlier = self.now - self.setup.scrape * 2 - TICK;
+            self.had_scraped_pod = self.workload.pods.iter().any(|pod| pod.has_started(earlier));
             self.control_pods();
             outcome.to.get()
         })
@@ -234,6 +258,13 @@ impl Monitored {
             Supplier::Exporters(count) => count,
         };
         let (loss, now) = (self.loss(), self.now);
+        self.workload.room = match loss {
+            Some(Loss::NoRoom { room, .. }) => room,
+            _ => usize::MAX,
+        };
+        while self.workload.pods.iter().filter(|pod| pod.starts.is_some()).count() > self.workload.room {
+            self.workload.replace_oldest();
+        }
         // A pod that becomes Ready lets the controller continue at once.
         for _ in 0..2 {
             self.workload.control(replicas as usize, now);
@@ -259,6 +290,7 @@ impl Monitored {
         };
         let is_rolling = workload.outdated() > 0;
         let ready = Readiness::Fixed(count(workload.ready()));
+        self.world.target.running = Some(count(workload.running()));
         self.happen(TimelineEvent::Rollout(is_rolling.then_some(rollout)));
         self.happen(TimelineEvent::Ready(ready));
         self.world.target.template = self.workload.template;
@@ -371,7 +403,7 @@ impl Monitored {
             needed * LOAD_PER_REPLICA
         };
         let mut share = load / count(busy.min(serving));
-        if let Some(Loss::Outage { capacity, .. }) = loss {
+        if let Some(capacity) = loss.and_then(Loss::capacity) {
             share = share.min(LOAD_PER_REPLICA * f64::from(capacity) / 100.0);
         }
         // The scenarios' queries cannot take a mean, so each pod exports its part of it.

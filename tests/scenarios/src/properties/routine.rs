@@ -17,6 +17,8 @@ fn fault() -> impl Strategy<Value = Fault> {
     prop_oneof![
         1 => Just(Fault::StuckRollout),
         1 => (2..=12).prop_map(Fault::PrometheusRestarts),
+        2 => (1..=100_u32, select(vec![40, 150]), 1..=60)
+            .prop_map(|(percent, capacity, length)| Fault::LostNodes { percent, capacity, length }),
         3 => outages.prop_map(|(percent, capacity, timing)| outage(percent, capacity, timing)),
     ]
 }
@@ -105,11 +107,12 @@ proptest! {
         let record = Record::new(&setup, Day { before, needed, fault: None, ..day });
         prop_assert!(!record.has_warned());
         let lowest = record.lowest_when_due();
-        // R2 states that limit: while most pods are new, a rate may lack up to half of the load.
+        // R2 states that limit: if some pods are always new, a rate always lacks their first requests.
         let is_nonstop = day.evict_every.is_some_and(|every| every <= 4) && range.is_some();
         let is_always_new = day.deploy_every.is_some_and(|every| every <= afterwards(&setup)) && range.is_some();
-        let most = if is_nonstop || is_always_new { 2 * needed } else { needed + 1 };
-        prop_assert!(lowest <= most || record.may_stay_locked(), "{lowest}");
+        let most = if is_nonstop || is_always_new { record.needed_with_new_pods() } else { 0 };
+        let most = most.max(needed + 1);
+        prop_assert!(lowest <= most || record.may_stay_locked(), "{}", record.describe_due());
     }
 }
 
@@ -152,6 +155,35 @@ fn r2_fall_scales_down_without_a_warning_on_an_ordinary_day(
     let record = Record::new(&setup, day);
     let lowest = record.lowest_when_due();
     assert!((4..=most).contains(&lowest) && !record.has_warned(), "{lowest}");
+}
+
+/// Seven of twelve pods stay Pending, or fail, for 20 minutes.
+#[rstest]
+#[case::pending(Fault::LostNodes { percent: 58, capacity: 150, length: 80 }, 2, 2)]
+#[case::evicted(Fault::LostNodes { percent: 58, capacity: 150, length: 1 }, 3, 3)]
+#[case::pending_beside_busy_pods(Fault::LostNodes { percent: 58, capacity: 150, length: 80 }, 12, 12)]
+#[case::pending_beside_slow_pods(Fault::LostNodes { percent: 58, capacity: 40, length: 80 }, 12, 2)]
+#[case::failing(outage(58, 150, (80, 0, 1)), 2, 12)]
+#[case::failing_beside_slow_pods(outage(58, 40, (80, 0, 1)), 12, 12)]
+fn r2_only_failing_pods_make_an_outage(#[case] fault: Fault, #[case] needed: u32, #[case] expected: u32) {
+    let day = Day {
+        fault: Some(fault),
+        ..change(12, needed)
+    };
+    assert_eq!(Record::new(&readme(150), day).lowest_when_due(), expected);
+}
+
+#[test]
+fn r18_rollout_blocks_a_scale_down_for_ten_minutes_and_then_keeps_enough_ready_pods() {
+    let mut world = Monitored::new(&readme(420), 8, minutes(15), true);
+    world.needed = 3;
+    for evaluation in 0..80 {
+        world.workload.deploy(false);
+        let replicas = world.run(seconds(15)).last().unwrap();
+        let allowed = if evaluation < 40 { 8..=8 } else { 3..=5 };
+        assert!(allowed.contains(&replicas), "{evaluation}: {}", world.summary);
+        assert!(world.workload.ready() >= 3 && !world.warns(), "{}", world.summary);
+    }
 }
 
 /// No single series fills a range after a rolling update, but the old and the new ones do together.

@@ -2,6 +2,7 @@
 //! `rolling.go` and `sync.go` in `pkg/controller/deployment`.
 
 use autoscaler_core::Startup;
+use autoscaler_core::history::ReadyReplicas;
 use jiff::SignedDuration;
 
 /// The way in which a workload replaces its pods.
@@ -21,17 +22,23 @@ pub(super) struct Pod {
     /// A number that no other pod has had. It grows with the time of creation.
     pub serial: u32,
     pub created: SignedDuration,
-    /// The time at which the pod has started. `None` if its image does not exist.
+    /// The time at which the pod has started. `None` if it is not scheduled, or its image does not exist.
     pub starts: Option<SignedDuration>,
     /// The time since which the pod has been Ready, if it is.
     pub ready_since: Option<SignedDuration>,
     pub counter: f64,
     template: u32,
+    is_scheduled: bool,
 }
 
 impl Pod {
     pub(super) fn has_started(&self, now: SignedDuration) -> bool {
         self.starts.is_some_and(|starts| starts <= now)
+    }
+
+    /// Returns whether the pod is Ready or failing, and so neither absent nor starting.
+    pub(super) fn is_running(&self, now: SignedDuration) -> bool {
+        self.has_started(now) || self.starts.is_some() && now - self.created >= ReadyReplicas::LONGEST_START
     }
 
     pub(super) const fn is_ready(&self) -> bool {
@@ -48,8 +55,12 @@ pub(super) struct Workload {
     pub startup: SignedDuration,
     /// Whether the pods of the current template never start.
     pub is_broken: bool,
+    /// The number of pods that the nodes have room for.
+    pub room: usize,
     strategy: Strategy,
     replicas: usize,
+    /// The last time at which an updated pod started.
+    progressed: SignedDuration,
     now: SignedDuration,
 }
 
@@ -62,7 +73,9 @@ impl Workload {
             startup: SignedDuration::ZERO,
             strategy,
             replicas: 0,
+            progressed: SignedDuration::ZERO,
             is_broken: false,
+            room: usize::MAX,
             now: SignedDuration::ZERO,
         }
     }
@@ -88,10 +101,15 @@ impl Workload {
     pub(super) fn replace_oldest(&mut self) {
         let oldest = self.pods.remove(0);
         self.create(oldest.template);
+        self.schedule();
     }
 
     pub(super) fn ready(&self) -> usize {
         self.pods.iter().filter(|pod| pod.is_ready()).count()
+    }
+
+    pub(super) fn running(&self) -> usize {
+        self.pods.iter().filter(|pod| pod.is_running(self.now)).count()
     }
 
     pub(super) fn outdated(&self) -> usize {
@@ -104,15 +122,17 @@ impl Workload {
 
     /// Returns the time at which the rollout counts as stuck. Each updated pod that starts is progress.
     pub(super) fn deadline(&self) -> Option<SignedDuration> {
-        let updated = || self.pods.iter().filter(|pod| pod.template == self.template);
-        let started = updated().filter_map(|pod| pod.starts).filter(|at| *at <= self.now);
-        let progressed = started.max().or(updated().map(|pod| pod.created).min())?;
-        Some(progressed + Startup::PROGRESS_DEADLINE)
+        let updated = self.pods.iter().filter(|pod| pod.template == self.template);
+        let began = updated.map(|pod| pod.created).min()?;
+        Some(began.max(self.progressed) + Startup::PROGRESS_DEADLINE)
     }
 
     /// Runs the controller once.
     pub(super) fn control(&mut self, replicas: usize, now: SignedDuration) {
         self.now = now;
+        let updated = self.pods.iter().filter(|pod| pod.template == self.template);
+        let started = updated.filter_map(|pod| pod.starts).filter(|at| *at <= now);
+        self.progressed = started.fold(self.progressed, Ord::max);
         let before = std::mem::replace(&mut self.replicas, replicas);
         match self.strategy {
             Strategy::Rolling { surge, unavailable } if self.outdated() > 0 => {
@@ -140,6 +160,19 @@ impl Workload {
                 }
             }
         }
+        self.schedule();
+    }
+
+    /// Starts the pods for which the nodes have room.
+    fn schedule(&mut self) {
+        let scheduled = self.pods.iter().filter(|pod| pod.is_scheduled).count();
+        let pending = self.pods.iter_mut().filter(|pod| !pod.is_scheduled);
+        for pod in pending.take(self.room.saturating_sub(scheduled)) {
+            let never_starts = self.is_broken && pod.template == self.template;
+            pod.is_scheduled = true;
+            pod.created = self.now;
+            pod.starts = (!never_starts).then_some(self.now + self.startup);
+        }
     }
 
     /// Scales both ReplicaSets by the same factor, whichever of them has the Ready pods.
@@ -158,10 +191,12 @@ impl Workload {
         self.resize(self.template, updated.min(self.replicas));
     }
 
-    /// Scales one ReplicaSet, which removes unready pods first, and then new ones.
+    /// Scales one ReplicaSet, which removes unscheduled and unready pods first, and then new ones.
     fn resize(&mut self, template: u32, count: usize) {
         let own = self.pods.iter().filter(|pod| pod.template == template);
-        let mut own: Vec<_> = own.map(|pod| (!pod.is_ready(), pod.serial)).collect();
+        let mut own: Vec<_> = own
+            .map(|pod| ((!pod.is_scheduled, !pod.is_ready()), pod.serial))
+            .collect();
         own.sort_unstable();
         for (_, serial) in own.iter().skip(count) {
             self.pods.retain(|pod| pod.serial != *serial);
@@ -178,12 +213,12 @@ impl Workload {
             Strategy::Stateful => (0..self.serial).find(is_free).unwrap(),
             Strategy::Rolling { .. } | Strategy::Recreate => self.serial,
         };
-        let never_starts = self.is_broken && template == self.template;
         self.pods.push(Pod {
             ordinal,
             serial: self.serial,
             created: self.now,
-            starts: (!never_starts).then_some(self.now + self.startup),
+            starts: None,
+            is_scheduled: false,
             ready_since: None,
             counter: 0.0,
             template,

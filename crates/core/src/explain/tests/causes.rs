@@ -95,7 +95,14 @@ fn each_data_check_has_its_own_message() {
         Cause::NewPods { percent: 12 },
         Cause::MostlyUnready { is_outage: false },
         Cause::MostlyUnready { is_outage: true },
-        Cause::UnfinishedRollout { unready: count },
+        Cause::UnfinishedRollout {
+            unready: count,
+            is_stuck: true,
+        },
+        Cause::UnfinishedRollout {
+            unready: count,
+            is_stuck: false,
+        },
         Cause::RelayDown {
             selector: selector(),
             target: r#"{job="kubelet", instance="node-a:10250"}"#.to_owned(),

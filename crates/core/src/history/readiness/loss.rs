@@ -20,6 +20,8 @@ pub struct ReadinessLoss {
     peak: Replicas,
     /// The number of them that are Ready.
     ready: Replicas,
+    /// The pods that are Ready or failing, if they have been counted. It is not stored.
+    running: Option<Replicas>,
     /// Earlier, lower values of `ready`, in ascending order, each with the time at which it rose.
     recoveries: Vec<(Replicas, Timestamp)>,
     /// The last period in which most replicas were unready. It is derived from the stored counts.
@@ -32,7 +34,8 @@ pub struct ReadinessLoss {
     observed: Timestamp,
 }
 
-/// A period in which fewer than half of the replicas were Ready. It includes breaks of less than [`FAULT_DELAY`].
+/// A period in which no pod, or fewer than half of the running ones, were Ready. It includes breaks of less than
+/// [`FAULT_DELAY`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct DeepLoss {
     since: Timestamp,
@@ -69,6 +72,7 @@ impl ReadinessLoss {
         // Surge pods and removed pods never count.
         self.peak = self.peak.max(ready).min(target.replicas);
         self.ready = ready.min(self.peak);
+        self.running = target.running;
 
         // An offset or late samples show a recovery later.
         let horizon = look_back.map_or(SignedDuration::ZERO, |look_back| look_back + LINGERS);
@@ -146,9 +150,18 @@ impl ReadinessLoss {
             .filter(|deep| self.observed.duration_since(deep.until) < period)
     }
 
-    /// Returns whether `ready` is fewer than half of the replicas. A deploy or a drain leaves at least half Ready.
+    /// Returns whether only the pods' state can tell if this Ready count is an outage.
+    pub fn needs_pods(&self, ready: Replicas, replicas: Replicas) -> bool {
+        ready > Replicas::ZERO && is_minority(ready, self.peak.min(replicas))
+    }
+
+    /// Returns whether `ready` is fewer than half of the running pods. Absent and starting pods say nothing about the
+    /// health of the Ready ones, so they count only if none is Ready.
     fn is_deep(&self, ready: Replicas) -> bool {
-        ready < self.below_peak(ready)
+        match self.running {
+            Some(running) if ready > Replicas::ZERO => is_minority(ready, running.min(self.peak)),
+            Some(_) | None => is_minority(ready, self.peak),
+        }
     }
 
     /// Returns the fewest replicas that were Ready within the last `period`, if any turned unready.
@@ -201,6 +214,11 @@ impl ReadinessLoss {
         });
         Some(loss)
     }
+}
+
+/// Returns whether `part` is fewer than half of `all`. A deploy or a drain leaves at least half of the replicas Ready.
+fn is_minority(part: Replicas, all: Replicas) -> bool {
+    part < all.saturating_sub(part)
 }
 
 #[cfg(test)]

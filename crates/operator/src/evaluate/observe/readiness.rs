@@ -1,4 +1,5 @@
-//! Records how many replicas are Ready. For a kind without `status.readyReplicas`, it counts the pods (R2).
+//! Records how many replicas are Ready (R2). It counts the pods for a kind without `status.readyReplicas`, and to tell
+//! absent pods from failing ones.
 
 use autoscaler_core::Replicas;
 use autoscaler_core::history::{ReadinessLoss, ReadyReplicas};
@@ -9,10 +10,15 @@ use crate::autoscaler::memory::{Memory, ReadySource};
 use crate::workload::pods::{PodsError, TargetPod};
 use crate::workload::scale_target::TargetView;
 
-/// Returns whether the lock needs the target's pods, because the target has never reported its Ready replicas.
+/// Returns whether the lock needs the target's pods: the target has never reported its Ready replicas, or has lost most.
 pub(super) fn must_count_pods(memory: &Memory, spec: &CompiledSpec, target: &TargetView) -> bool {
-    let is_reported = target.ready.is_some() || memory.ready_source == ReadySource::Status;
-    !is_reported && spec.queries().any(|it| it.checks.has_lock)
+    let needs_pods = match target.ready {
+        Some(ready) => memory
+            .readiness_loss
+            .needs_pods(ready, target.replicas.unwrap_or_default()),
+        None => memory.ready_source != ReadySource::Status,
+    };
+    needs_pods && spec.queries().any(|it| it.checks.has_lock)
 }
 
 /// Records the Ready replicas. If the target does not report them, sets `target.ready` from its `pods`.
@@ -29,7 +35,7 @@ pub(super) fn note(
         // Without any pod, the replicas may be something else, such as machines.
         (_, Ok(Some(pods))) if !pods.is_empty() => {
             memory.ready_source = ReadySource::Pods;
-            target.ready = Some(count_ready(pods));
+            target.ready = Some(count(pods, |own| own.pod.is_ready()));
         }
         // The pods may well be Ready, so their number must not count as 0.
         (_, Err(PodsError::NotListed(_) | PodsError::Stale(_) | PodsError::Call(_))) => return,
@@ -37,7 +43,11 @@ pub(super) fn note(
         (ReadySource::Pods, Err(PodsError::Forbidden(_))) => memory.readiness_loss = ReadinessLoss::default(),
         _ => {}
     }
+    // An empty list means that the selector misses the target's pods, so their state is unknown.
+    let known = pods.iter().flatten().find(|pods| !pods.is_empty());
+    let is_running = |own: &TargetPod| own.pod.is_ready() || own.fails_from.is_some_and(|from| from <= now);
     let observed = ReadyReplicas {
+        running: known.map(|pods| count(pods, is_running)),
         ready: target.ready,
         replicas: target.replicas.unwrap_or_default(),
         template: target.template.as_deref(),
@@ -54,8 +64,6 @@ pub(super) fn note(
     );
 }
 
-fn count_ready(pods: &[TargetPod]) -> Replicas {
-    let staying = pods.iter().map(|own| &own.pod).filter(|pod| !pod.terminating);
-    let ready = staying.filter(|pod| pod.ready.is_some_and(|ready| ready.status == Some(true)));
-    Replicas::saturating(ready.count() as i128)
+fn count(pods: &[TargetPod], counts: impl Fn(&TargetPod) -> bool) -> Replicas {
+    Replicas::saturating(pods.iter().filter(|own| counts(own)).count() as i128)
 }

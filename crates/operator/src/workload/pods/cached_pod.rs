@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::owner::Owner;
 use super::requests::{self, Container, Requests};
-use crate::workload::pod_problem::pod_problem;
+use crate::workload::pod_problem::{fails_from, pod_problem};
 
 /// The annotation by which a `ReplicaSet` ranks its pods for removal.
 pub(crate) const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
@@ -45,6 +45,8 @@ pub(crate) struct TargetPod {
     pub(crate) requests: Requests,
     /// The reason why the pod is not Ready, unless it is Ready or terminating.
     pub(crate) problem: Option<Box<str>>,
+    /// The time from which the pod counts as failing, unless it is Ready, terminating, or has not run.
+    pub(crate) fails_from: Option<Timestamp>,
 }
 
 impl TargetPod {
@@ -82,9 +84,12 @@ impl CachedPod {
             ready: ready(&object.data),
             request: None,
         };
+        let unready = unready_status(&pod, &object.data);
+        let problem = |status| pod_problem(&pod.name, text("/spec/nodeName"), status);
         Some(Self {
             own: TargetPod {
-                problem: problem(&pod, &object.data),
+                problem: unready.as_ref().and_then(problem).map(Into::into),
+                fails_from: unready.as_ref().and_then(fails_from),
                 pod,
                 ip: text("/status/podIP").map(str::to_owned),
                 containers: requests::containers(&object.data),
@@ -121,12 +126,12 @@ fn started(data: &Value) -> Option<Timestamp> {
         .try_fold(start_time, |latest, container| Some(latest.max(running(container)?)))
 }
 
-fn problem(pod: &Pod, data: &Value) -> Option<Box<str>> {
-    if pod.terminating || pod.ready.is_some_and(|ready| ready.status == Some(true)) {
+/// Returns the status of a pod that is neither Ready nor terminating.
+fn unready_status(pod: &Pod, data: &Value) -> Option<PodStatus> {
+    if pod.terminating || pod.is_ready() {
         return None;
     }
-    let status = PodStatus::deserialize(&data["status"]).ok()?;
-    pod_problem(&pod.name, data["spec"]["nodeName"].as_str(), &status).map(Into::into)
+    PodStatus::deserialize(&data["status"]).ok()
 }
 
 fn ready(data: &Value) -> Option<PodReady> {

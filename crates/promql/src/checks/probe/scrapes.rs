@@ -4,8 +4,9 @@
 //! labels by which the query selects its series tell those apart.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use autoscaler_core::Failure;
 use jiff::SignedDuration;
 
 use super::{NOW, Probe, Row, Rows, row};
@@ -17,12 +18,17 @@ use crate::response::PodLabels;
 /// The row of the current `up` series. Its value is 1 if any Prometheus could scrape the pod.
 const UP: &str = "up";
 
+/// The row of the age of their last samples. A scraper that dies leaves `up` at 1 for five minutes.
+const AGE: &str = "age";
+
 impl Probe<'_> {
     /// Returns the probe of the current `up` series.
     pub(crate) fn scrapes_text(&self) -> Option<String> {
         let offset = offset_text(self.leaf.offset);
         let up = self.by_scraped_pod(&self.leaf.selector.labels(), |up| format!("{up}{offset}"))?;
-        Some(row(UP, &up))
+        let times = self.by_scraped_pod(&[], |up| format!("timestamp({up}{offset})"))?;
+        let age = format!("time() - ({}) - {times}", self.leaf.offset.as_secs_f64());
+        Some(format!("{} or {}", row(UP, &up), row(AGE, &age)))
     }
 
     /// Returns the probe of the pods that had an `up` series within `span`.
@@ -53,7 +59,7 @@ impl Probe<'_> {
     /// A label may also select a part of the target's pods, such as its leader. So it excludes pods only if those that
     /// remain, or the excluded ones that are up, are as many as the `replicas`. The label that excludes the fewest comes
     /// first.
-    pub(crate) fn scrapes(&self, rows: &Rows<'_>, replicas: usize) -> Scrapes {
+    pub(crate) fn scrapes(&self, rows: &Rows<'_>, replicas: usize) -> Result<Scrapes, Failure> {
         let mut up = self.serving(rows);
         let selected: BTreeSet<_> = rows.named("selected").flat_map(|it| self.selector_labels(it)).collect();
         let agrees = |row: &Row<'_>, name| row.label(name).is_empty() || selected.contains(&(name, row.label(name)));
@@ -71,11 +77,19 @@ impl Probe<'_> {
             target: row.target(),
             age: NOW,
         };
-        Scrapes {
-            up: up.into_iter().filter(|row| row.number > 0.0).map(pod).collect(),
+        let mut ages = BTreeMap::new();
+        for row in rows.named(AGE) {
+            ages.insert((self.pod_of(row), row.target()), row.age()?);
+        }
+        let scraped = |row: &Row<'_>| PodSeries {
+            age: ages.get(&(self.pod_of(row), row.target())).copied().unwrap_or(NOW),
+            ..pod(row)
+        };
+        Ok(Scrapes {
+            up: up.into_iter().filter(|row| row.number > 0.0).map(scraped).collect(),
             known: rows.named("known").map(pod).collect(),
             jobs: self.jobs.scraped.clone(),
-        }
+        })
     }
 
     /// Returns PromQL that applies `expression` to the `up` series, and aggregates them by pod and by `further` labels.

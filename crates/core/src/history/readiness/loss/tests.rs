@@ -18,6 +18,7 @@ impl ReadinessLoss {
         let target = ReadyReplicas {
             ready: ready.map(Replicas::new),
             replicas: Replicas::new(replicas),
+            running: None,
             template: None,
             version,
             progress_deadline: Startup::PROGRESS_DEADLINE,
@@ -99,6 +100,32 @@ fn r2_loss_of_most_replicas_is_an_outage_if_it_lasts_or_recurs_for_two_minutes()
             _ => None,
         };
         assert_eq!(found, is_outage, "{ready:?}");
+    }
+}
+
+#[test]
+fn r2_loss_is_deep_only_if_most_running_pods_fail_or_none_is_ready() {
+    // The Ready and the running pods of twelve replicas.
+    for (ready, running, is_deep) in [
+        (5, Some(5), false),
+        (5, Some(10), false),
+        (5, Some(11), true),
+        (5, None, true),
+        (0, Some(0), true),
+        (6, Some(20), false),
+    ] {
+        let mut loss = after(0, &[(12, 12)]);
+        let target = ReadyReplicas {
+            ready: Some(Replicas::new(ready)),
+            replicas: Replicas::new(12),
+            running: running.map(Replicas::new),
+            progress_deadline: Startup::PROGRESS_DEADLINE,
+            ..ReadyReplicas::default()
+        };
+        assert_eq!(loss.needs_pods(Replicas::new(ready), target.replicas), ready == 5);
+        loss.observe(&target, Some(LOOK_BACK), at(15));
+        let found = matches!(loss.cause(), Some(Cause::MostlyUnready { .. }));
+        assert_eq!(found, is_deep, "{ready} of {running:?}");
     }
 }
 

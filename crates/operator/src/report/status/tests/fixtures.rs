@@ -90,6 +90,7 @@ pub(super) fn decided_at<const N: usize>(
     let reference = autoscaler.snapshot.spec().unwrap().scale_target_ref.clone();
     let namespace = "default".to_owned();
     let seen = Seen {
+        rollouts_since: None,
         conflict: None,
         tool_ownership: None,
         missing_membership: None,
