@@ -7,7 +7,7 @@
 # `--build-arg BUILDPLATFORM=…` with the platform of your machine.
 
 # An image of Debian with rustup, the Rust of rust-toolchain.toml, and gcc.
-ARG RUST_IMAGE=docker.io/library/rust:1.95.0-slim-bookworm
+ARG RUST_IMAGE=docker.io/library/rust:1.100.1-slim-bookworm
 
 FROM --platform=$BUILDPLATFORM ${RUST_IMAGE} AS build
 ARG TARGETARCH

@@ -53,7 +53,7 @@ spec:
     spec:
       containers:
       - name: metrics-app
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/metrics_app.py]
         ports:
         - name: http-metrics

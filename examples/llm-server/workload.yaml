@@ -57,7 +57,7 @@ spec:
       terminationGracePeriodSeconds: 300
       containers:
       - name: server
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/server.py]
         ports:
         - name: http

@@ -92,7 +92,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
       - name: queue
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/job_queue.py]
         ports:
         - name: http
@@ -131,7 +131,7 @@ spec:
     spec:
       containers:
       - name: worker
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/worker.py]
         ports:
         - name: http

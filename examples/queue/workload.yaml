@@ -45,7 +45,7 @@ spec:
     spec:
       containers:
       - name: queue
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/jobs.py]
         ports:
         - name: http-metrics

@@ -49,7 +49,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
       - name: web
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /sample/web.py]
         ports: [{name: http, containerPort: 8080}]
         readinessProbe: {httpGet: {path: /metrics, port: http}, periodSeconds: 2}
@@ -76,7 +76,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
       - name: load
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /sample/load.py]
         volumeMounts: [{name: sample, mountPath: /sample}]
       volumes: [{name: sample, configMap: {name: sample}}]

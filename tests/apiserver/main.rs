@@ -2,8 +2,6 @@
 //!
 //! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
-#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
-
 mod data;
 mod diagnosis;
 mod install;

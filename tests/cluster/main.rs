@@ -5,12 +5,6 @@
 //!
 //! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic, and so may what it calls")]
-#![expect(
-    clippy::print_stderr,
-    reason = "the suite prints where it saved the state after a failure"
-)]
-
 mod busy_pods;
 mod chart;
 mod etcd;

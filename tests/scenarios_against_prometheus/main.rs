@@ -3,8 +3,6 @@
 //!
 //! Numbers such as R2 refer to the rules in `docs/reference/rules.md`.
 
-#![expect(clippy::unwrap_used, reason = "tests and their helpers may panic")]
-
 mod remote_write;
 mod time_machine;
 

@@ -9,7 +9,7 @@
 
 ssize_t getrandom(void *to, size_t bytes, unsigned flags)
 {
-	if (strcmp(program_invocation_short_name, "build-script-build") != 0)
+	if (strcmp(program_invocation_short_name, "build_script_build") != 0)
 		return syscall(SYS_getrandom, to, bytes, flags);
 	memset(to, 0, bytes);
 	return bytes;

@@ -182,10 +182,7 @@ impl CompiledSpec {
 
     /// Returns the state of the schedules at `now`.
     pub fn scheduled(&self, now: Timestamp) -> Scheduled {
-        self.schedules
-            .as_ref()
-            .map(|schedules| schedules.at(now))
-            .unwrap_or_default()
+        self.schedules.as_ref().map_or_default(|schedules| schedules.at(now))
     }
 
     /// Returns the metrics that are PromQL queries.

@@ -163,13 +163,10 @@ pub(crate) fn is_query_error(rejection: &Refusal) -> bool {
 
 /// Converts a failed request to an error that advises the user.
 pub(crate) fn to_error(Refusal { failure, words, .. }: Refusal) -> Error {
-    let status = failure
-        .status
-        .map(|status| format!(" (HTTP {status})"))
-        .unwrap_or_default();
+    let status = failure.status.map_or_default(|status| format!(" (HTTP {status})"));
     match (failure.class, words) {
         (FailureClass::Unreachable, _) => {
-            let why = failure.detail.map(|why| format!(" ({why})")).unwrap_or_default();
+            let why = failure.detail.map_or_default(|why| format!(" ({why})"));
             anyhow!(
                 "Prometheus cannot be reached{why}: check --prometheus, --prometheus-ca-file and any proxy variables; \
                  name a Prometheus inside the cluster as NAMESPACE/SERVICE:PORT"

@@ -185,7 +185,7 @@ fn gauge(context: &Context, autoscaler: &Autoscaler, acted: &Acted, conditions: 
         bounds: autoscaler.spec.as_ref().ok().map(|spec| spec.policy.bounds),
         current: decision.map(|decision| decision.current),
         desired: decision.map(|decision| decision.desired),
-        readings: acted.decided().map(readings).unwrap_or_default(),
+        readings: acted.decided().map_or_default(readings),
     };
     let conditions = conditions.iter().map(condition).collect();
     let name = name(&autoscaler.snapshot);

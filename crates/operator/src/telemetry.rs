@@ -33,7 +33,7 @@ pub fn install(args: &Args) -> Result<(), TelemetryError> {
     }
     std::panic::set_hook(Box::new(|panic| {
         let detail = panic.payload_as_str().unwrap_or("no message");
-        let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        let location = panic.location().map_or_default(ToString::to_string);
         tracing::error!(detail, location, "panicked");
     }));
     Ok(())

@@ -1,8 +1,6 @@
 //! The operator beside real tools that also write a workload: KEDA, Flagger, Argo Rollouts, Argo CD and Helm. The
 //! pods are simulated. `make test-integrations` runs these tests in their own network namespace.
 
-#![expect(clippy::print_stdout, reason = "the replica counts are a result of the suite")]
-
 mod application;
 mod argo_cd;
 mod delivery;

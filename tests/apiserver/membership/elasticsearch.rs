@@ -1,8 +1,6 @@
 //! `make test-elasticsearch`: the built-in profile on real Elasticsearch and OpenSearch, whose pods stay Ready while
 //! they leave.
 
-#![expect(clippy::print_stdout, reason = "the counts are a result of the suite")]
-
 mod search;
 
 use autoscaler_api::conditions::reason;

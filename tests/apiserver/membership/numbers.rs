@@ -19,11 +19,6 @@
 //! - The time until members equal pods runs from the deletion of the pod object until every survivor has listed exactly
 //!   the remaining members.
 
-#![expect(
-    clippy::print_stdout,
-    reason = "the table is the output of `make bench OF=membership`"
-)]
-
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use std::sync::{Mutex, PoisonError};

@@ -1,8 +1,6 @@
 //! An autoscaler that waits writes no status, although a value in its message keeps changing (R24). This covers the waits
 //! with and without `spec.membership`.
 
-#![expect(clippy::print_stdout, reason = "the count is a result")]
-
 use std::time::{Duration, Instant};
 
 use autoscaler_api::conditions::reason;

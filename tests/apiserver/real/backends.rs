@@ -3,8 +3,6 @@
 //! All times are a fifteenth of the usual ones: a scrape every second, and ranges and windows of 20 s. Each run has its
 //! own servers and its own operator. The runs share only the control plane.
 
-#![expect(clippy::print_stdout, reason = "the table is the result of the suite")]
-
 mod adapter;
 mod counted_twice;
 mod feed;

@@ -1,6 +1,6 @@
 //! The control plane that the tests share, and the paths of files in the repository.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(crate) use acceptance::repository;
 use autoscaler_api::Autoscaler;
@@ -69,8 +69,7 @@ pub(crate) fn operator_binary() -> PathBuf {
         return other.into();
     }
     let test = std::env::current_exe().unwrap();
-    let target = test.parent().and_then(Path::parent).unwrap();
-    let binary = target.join("metric-autoscaler");
-    assert!(binary.exists(), "{} is missing: run `make programs`", binary.display());
-    binary
+    let mut candidates = test.ancestors().map(|directory| directory.join("metric-autoscaler"));
+    let program = candidates.find(|path| path.is_file());
+    program.expect("metric-autoscaler is missing: run `make programs`")
 }

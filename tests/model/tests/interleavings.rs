@@ -1,10 +1,5 @@
 //! Exhaustive model checks of small clusters with a bounded number of disturbances.
 
-#![expect(
-    clippy::print_stdout,
-    reason = "the number of explored states is a result of the suite"
-)]
-
 use model::{Budget, Cluster, Interleavings, Storage, System, step, undisturbed_rounds};
 use stateright::{Checker, Model};
 

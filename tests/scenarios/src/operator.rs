@@ -98,11 +98,11 @@ impl Operator {
         let at = time::timestamp(now + clock);
         let mut history = History::resume(stored, continuity, at, allowed);
         let readiness = status.and_then(|status| status.readiness.as_deref());
-        history.readiness = readiness.map(Readiness::decode).unwrap_or_default();
+        history.readiness = readiness.map_or_default(Readiness::decode);
         if continuity == Continuity::Broken {
             history.readiness.interrupted(at);
         }
-        history.estimated_since = status.map(|status| status.estimated_since.clone()).unwrap_or_default();
+        history.estimated_since = status.map_or_default(|status| status.estimated_since.clone());
         history.sleep.since = status.and_then(|status| status.asleep_since);
         if continuity == Continuity::Unbroken {
             history.sleep.idle_since = status.and_then(|status| status.idle_since);

@@ -127,8 +127,8 @@ impl<'a> Probes<'a> {
         let has_succeeded = |up: &&Series| up.range(at, STILL_SAMPLED).iter().any(|(_, up)| *up > 0.0);
         let succeeded = self.up().into_iter().filter(has_succeeded).map(|up| target(&up.labels));
         let has_number = |it: &&&Series| it.range(at, STILL_SAMPLED).iter().any(|(_, value)| !value.is_nan());
-        let sampled = scope.iter().filter(has_number).filter(|_| !self.leaf().is_declared);
-        let sampled = &sampled.map(|it| target(&it.labels)).collect::<BTreeSet<_>>() - &succeeded.collect();
+        let fresh = scope.iter().filter(has_number).filter(|_| !self.leaf().is_declared);
+        let fresh = &fresh.map(|it| target(&it.labels)).collect::<BTreeSet<_>>() - &succeeded.collect();
         let without_backend = &had & &self.without_backend(scope, at);
         Current {
             series: count(samples()),
@@ -139,7 +139,7 @@ impl<'a> Probes<'a> {
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
             // Only a status message uses this field.
             lacks_up: false,
-            down: &(&(&had - &sampled) & &self.down(at)) | &without_backend,
+            down: &(&(&had - &fresh) & &self.down(at)) | &without_backend,
             without_backend,
         }
     }
@@ -163,6 +163,7 @@ impl<'a> Probes<'a> {
     }
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "a scenario responds at once")]
 impl<'a> Store for Probes<'a> {
     type Scope = Vec<&'a Series>;
 

@@ -47,6 +47,7 @@ impl<'a> ScenarioSource<'a> {
     }
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "a scenario responds at once")]
 impl Source for ScenarioSource<'_> {
     async fn measure(&self, metric: &QueryMetric, context: &ProbeContext) -> Measured {
         let Self { world, health, now } = *self;

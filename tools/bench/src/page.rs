@@ -144,7 +144,7 @@ fn time(
 }
 
 fn maybe(value: Option<f64>) -> String {
-    value.map(number).unwrap_or_default()
+    value.map_or_default(number)
 }
 
 /// Formats a number with at least two significant digits.

@@ -22,7 +22,7 @@ fn demo_prints_one_row_for_each_decision_limit_or_error() {
     let mut row = |size, (kind, status), message: &str| {
         let mut seen = seen(size);
         seen.status["conditions"] = json!([{"type": kind, "status": status, "message": message}]);
-        rows.next(&seen, None).map(|(_, text)| text).unwrap_or_default()
+        rows.next(&seen, None).map_or_default(|(_, text)| text)
     };
     let (well, held) = (("Ready", "True"), ("ScalingLimited", "True"));
     assert!(row((2, 2), well, "").ends_with("no load yet"));

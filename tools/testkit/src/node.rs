@@ -125,7 +125,7 @@ impl Cluster {
             prometheus.clone(),
             // Stand-ins for the public images of `examples/quickstart`, because no registry is reachable.
             prometheus.with_name("quay.io/prometheus/prometheus:v3.13.5"),
-            Image::python()?.with_name("docker.io/library/python:3.13-alpine"),
+            Image::python()?.with_name("docker.io/library/python:3.15-alpine"),
         ];
         let archives = images::archives(base.iter().chain(images), scratch.path()).await?;
         let registry = Registry::start(registry, scratch.path()).await?;

@@ -66,7 +66,7 @@ fn jars(pom: &Path, root: &Path) -> Result<(), PackageError> {
 }
 
 fn python(requirements: &Path, root: &Path) -> Result<(), PackageError> {
-    conda(&["python=3.12", "pip"], root)?;
+    conda(&["python=3.15", "pip"], root)?;
     run(Command::new(root.join("bin/pip"))
         .args(["install", "--quiet", "--requirement"])
         .arg(requirements))

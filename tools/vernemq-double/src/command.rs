@@ -126,7 +126,7 @@ fn read_flags(tokens: &[String]) -> Result<Vec<(String, Option<String>)>, Malfor
             flags.push((name, value));
         } else if let Some(short) = token.strip_prefix('-') {
             let mut letters = short.chars();
-            let name = format!("-{}", letters.next().map(String::from).unwrap_or_default());
+            let name = format!("-{}", letters.next().map_or_default(String::from));
             let rest = letters.as_str();
             may_take_value = rest.is_empty();
             flags.push((name, (!rest.is_empty()).then(|| rest.to_owned())));

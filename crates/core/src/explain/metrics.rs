@@ -147,7 +147,7 @@ pub fn unusable_metrics(decision: &Decision) -> Option<String> {
 }
 
 fn unusable(decision: &Decision, step: &MetricStep) -> String {
-    let pods = step.pods.map(|counts| pods(counts, source(step))).unwrap_or_default();
+    let pods = step.pods.map_or_default(|counts| pods(counts, source(step)));
     let advice = match step.reading {
         Reading::Missing { .. } if step.findings().next().is_some() => "",
         Reading::Missing { .. } => match source(step) {

@@ -268,7 +268,7 @@ fn decoded_work(word: &str) -> Option<Work> {
 }
 
 fn encoded_member(Member { ordinal, uid, name }: &Member) -> String {
-    let uid = uid.as_deref().map(escaped).unwrap_or_default();
+    let uid = uid.as_deref().map_or_default(escaped);
     format!("{ordinal}/{uid}/{}", escaped(name))
 }
 
@@ -324,9 +324,7 @@ fn decoded_step(value: &str) -> Option<DrainStep> {
 }
 
 fn encoded_attempt(Attempt { number, at, reply }: Attempt) -> String {
-    let reply = reply
-        .map(|reply| format!("={}", encoded_reply(reply)))
-        .unwrap_or_default();
+    let reply = reply.map_or_default(|reply| format!("={}", encoded_reply(reply)));
     format!("{number}@{}{reply}", encoded_time(at))
 }
 

@@ -61,7 +61,7 @@ impl Operation {
             return act(self.with_attempt(now), Effect::Undo(index));
         }
         let planned = self.plan.steps.get(index);
-        let name = planned.map(|planned| planned.name.clone()).unwrap_or_default();
+        let name = planned.map_or_default(|planned| planned.name.clone());
         wait(self, Wait::Undone(name))
     }
 }

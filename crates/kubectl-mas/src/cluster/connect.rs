@@ -110,10 +110,7 @@ pub(super) fn client(mut config: Config) -> Result<Client> {
 }
 
 pub(crate) fn root_cause(error: &kube::Error) -> String {
-    anyhow::Chain::new(error)
-        .last()
-        .map(ToString::to_string)
-        .unwrap_or_default()
+    anyhow::Chain::new(error).last().map_or_default(ToString::to_string)
 }
 
 /// Parses a timeout as kubectl does: a number without a unit means seconds.

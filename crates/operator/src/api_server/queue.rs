@@ -186,7 +186,7 @@ impl Queue {
     /// Returns the wait time of the oldest request.
     pub(crate) fn longest_wait(&self) -> Duration {
         let oldest = self.lock().by_age.keys().next().copied();
-        oldest.map(|(since, _)| since.elapsed()).unwrap_or_default()
+        oldest.map_or_default(|(since, _)| since.elapsed())
     }
 
     pub(crate) fn backlog(&self) -> Backlog {

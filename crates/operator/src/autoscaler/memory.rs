@@ -70,7 +70,7 @@ impl Memory {
             },
             None => Stored::Nothing,
         };
-        let readiness = status.readiness.as_deref().map(Readiness::decode).unwrap_or_default();
+        let readiness = status.readiness.as_deref().map_or_default(Readiness::decode);
         let mut history = when.history(stored, readiness);
         history.sleep.since = status.asleep_since.as_ref().map(|since| since.0);
         // Restore the start of the idle period only if the history has no gap, because the load during a gap is

@@ -156,8 +156,7 @@ async fn report_outdated_crd(context: &Context, autoscaler: &mut Autoscaler, now
         .status
         .outdated_crd
         .as_ref()
-        .map(ToString::to_string)
-        .unwrap_or_default();
+        .map_or_default(ToString::to_string);
     let acted = Acted::Blocked(Blocked::new(reason::OUTDATED_DEFINITION, message, now));
     let accepted = autoscaler.status.accepted();
     let explained = Status {

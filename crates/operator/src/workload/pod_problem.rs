@@ -111,13 +111,13 @@ mod tests {
 
     const STARTED: &str = "2026-11-22T12:00:00Z";
 
-    fn container(state: Value, restarts: u32) -> Value {
+    fn container(state: &Value, restarts: u32) -> Value {
         json!([{"name": "main", "image": "x", "imageID": "", "ready": false, "restartCount": restarts, "state": state}])
     }
 
     fn running(unready_since: &str, restarts: u32) -> Value {
         json!({
-            "phase": "Running", "containerStatuses": container(json!({"running": {"startedAt": STARTED}}), restarts),
+            "phase": "Running", "containerStatuses": container(&json!({"running": {"startedAt": STARTED}}), restarts),
             "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": unready_since}],
         })
     }
@@ -127,18 +127,18 @@ mod tests {
     #[case::just_created(json!({}), [false, false])]
     #[case::unscheduled(json!({"phase": "Pending"}), [false, false])]
     #[case::no_image(
-        json!({"phase": "Pending", "containerStatuses": container(json!({"waiting": {"reason": "ErrImagePull"}}), 0)}),
+        json!({"phase": "Pending", "containerStatuses": container(&json!({"waiting": {"reason": "ErrImagePull"}}), 0)}),
         [false, false]
     )]
     #[case::never_ready(running("2026-11-22T11:59:55Z", 0), [false, true])]
     #[case::was_ready(running("2026-11-22T12:00:50Z", 0), [true, true])]
     #[case::restarted(running("2026-11-22T11:59:55Z", 1), [true, true])]
     #[case::first_crash(
-        json!({"phase": "Running", "containerStatuses": container(json!({"terminated": {"exitCode": 1}}), 0)}),
+        json!({"phase": "Running", "containerStatuses": container(&json!({"terminated": {"exitCode": 1}}), 0)}),
         [true, true]
     )]
     #[case::init_container_crashes(
-        json!({"phase": "Pending", "initContainerStatuses": container(json!({"waiting": {}}), 2)}),
+        json!({"phase": "Pending", "initContainerStatuses": container(&json!({"waiting": {}}), 2)}),
         [true, true]
     )]
     #[case::unknown(json!({"phase": "Unknown"}), [true, true])]

@@ -82,7 +82,7 @@ impl Probe<'_> {
 
     /// Returns the matchers that select the series of a metric with the field `series`.
     pub(crate) fn picked(query: &PlannedQuery) -> Vec<String> {
-        Self::group(query).as_ref().map(Pick::matchers).unwrap_or_default()
+        Self::group(query).as_ref().map_or_default(Pick::matchers)
     }
 
     /// Returns the probe of the current series.

@@ -470,7 +470,7 @@ impl Store for Probes<'_> {
 impl Scope {
     /// Returns the same series for a probe whose text is specific to the target, and so cannot be shared.
     fn unshared(&self) -> Self {
-        let picked = self.group.as_ref().map(Pick::matchers).unwrap_or_default();
+        let picked = self.group.as_ref().map_or_default(Pick::matchers);
         Self {
             leaf: self.leaf.within(&picked),
             group: None,

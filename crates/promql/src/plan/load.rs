@@ -133,11 +133,7 @@ fn is_switch(part: &Expr) -> bool {
 pub(super) fn measured(part: &mut Expr, query: &MaskedQuery<'_>) -> Vec<String> {
     match part {
         Expr::VectorSelector(vs) | Expr::MatrixSelector(MatrixSelector { vs, .. }) => {
-            vec![
-                Selector::new(vs, query)
-                    .map(|it| it.metric_name().to_owned())
-                    .unwrap_or_default(),
-            ]
+            vec![Selector::new(vs, query).map_or_default(|it| it.metric_name().to_owned())]
         }
         _ if is_switch(part) => Vec::new(),
         Expr::Binary(binary) if ["and", "unless"].contains(&binary.op.to_string().as_str()) => {

@@ -221,7 +221,7 @@ fn container_ports(pod: &Value) -> impl Iterator<Item = (&Value, &Value)> {
 }
 
 fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
+    list.as_array().map_or_default(Vec::as_slice)
 }
 
 async fn list(plane: &ControlPlane, what: &[&str]) -> Vec<Value> {

@@ -110,7 +110,6 @@ impl<'a> Contents<'a> {
     }
 
     /// Counts the messages that these queues deliver within two minutes, which is time enough to elect a new leader.
-    #[expect(clippy::print_stdout, reason = "the suite reports which queues are lost")]
     pub(super) async fn readable(&self, queues: &[String]) -> usize {
         let read = async |queue: &String| {
             let url = format!("http://{}:15672/api/queues/%2f/{queue}/get", self.address(0)?);

@@ -1,8 +1,6 @@
 //! A real broker with thousands of connected clients leaves, and the operator is killed while it moves them. Prints the
 //! figures of `docs/benchmarks.md`.
 
-#![expect(clippy::print_stdout, reason = "the figures are for the benchmarks")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::Ipv4Addr;

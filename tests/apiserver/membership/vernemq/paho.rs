@@ -46,7 +46,6 @@ async fn m24_broker_leaves_without_a_restart_and_paho_keeps_its_sessions(#[case]
     assert_eq!(brokers.cluster.warnings().await, [""; 0]);
 }
 
-#[expect(clippy::print_stdout, reason = "the figures are for the benchmarks")]
 async fn leave(brokers: &Brokers, devices: &Devices, clients: &Process, pods: Pods, ignored: &str) {
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
     let scraped = format!(

@@ -35,7 +35,6 @@ async fn m25_brokers_go_from_one_to_four_and_back_without_a_warning(#[case] pods
     }
 }
 
-#[expect(clippy::print_stdout, reason = "the figures are for the benchmarks")]
 async fn day(brokers: &Brokers, devices: &Devices, autoscaler: &Value, pods: Pods) {
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
     // Until the samples fill the metric's range, the operator would raise a Warning.

@@ -1,7 +1,5 @@
 //! A rebalance fills a new real broker with clients whose IDs VerneMQ has assigned, and fills it again after a restart.
 
-#![expect(clippy::print_stdout, reason = "the counts are for the guide")]
-
 use std::time::Instant;
 
 use autoscaler_testkit::wait::eventually_slowly;

@@ -27,7 +27,6 @@ async fn m23_connected_clients_move_to_new_brokers_and_keep_their_sessions_on_th
     }
 }
 
-#[expect(clippy::print_stdout, reason = "the counts are for the guide")]
 async fn scale_up_and_down(brokers: &Brokers, devices: &Devices) {
     let cluster = &brokers.cluster;
     let env = &cluster.env;

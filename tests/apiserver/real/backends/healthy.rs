@@ -29,7 +29,7 @@ async fn follows(web: &Workload, set_load: impl Fn(f64)) {
 async fn with_repeated(first: u64, period: u64, action: impl AsyncFn(u32), test: impl Future<Output = ()>) {
     let repeat = async {
         let mut ticks = interval_at(Instant::now() + Duration::from_secs(first), Duration::from_secs(period));
-        for count in 0.. {
+        for count in 0..=u32::MAX {
             ticks.tick().await;
             action(count).await;
         }

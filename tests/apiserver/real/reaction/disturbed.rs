@@ -153,7 +153,6 @@ async fn run_all(monitored: &MonitoredNamespace, situations: &[Situation], scrap
     outcomes
 }
 
-#[expect(clippy::print_stdout, reason = "the outcomes are the result of the suite")]
 fn print_and_assert(title: &str, outcomes: &[Outcome], is_right: impl Fn(&Outcome) -> bool) {
     let lines: Vec<_> = outcomes.iter().map(ToString::to_string).collect();
     println!("\n{title}\n{}", lines.join("\n"));

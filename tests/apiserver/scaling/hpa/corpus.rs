@@ -3,7 +3,6 @@
 //! For each accepted manifest, the operator and the HPA controller decide once under a high load and once under a low
 //! load, with the same pods and readings. Both get a test StatefulSet as the target, and stabilization windows of 0.
 //! `tests/apiserver/real/side_by_side` compares the windows.
-#![expect(clippy::print_stdout, reason = "the test prints a table of its results")]
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -132,7 +132,6 @@ static FLAGGER: Module = Module {
     ldflags: "-s -w -X github.com/fluxcd/flagger/pkg/version.VERSION=1.44.0",
 };
 
-// Later releases need Go 1.26.10.
 static ARGO_ROLLOUTS: Module = Module {
     folder: "argo-rollouts",
     version: "v1.10.1",

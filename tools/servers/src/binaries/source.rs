@@ -32,7 +32,7 @@ impl Source {
                 Manager::Conda => "conda-forge",
             },
             Self::Release(_) => "download",
-            Self::Go(_) => "build with Go 1.26.4 or newer",
+            Self::Go(_) => "build with Go 1.27 or newer",
         }
     }
 

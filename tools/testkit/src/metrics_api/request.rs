@@ -89,8 +89,7 @@ pub(super) fn discovery(path: &str) -> Option<Value> {
 fn parameter(query: &str, name: &str) -> String {
     form_urlencoded::parse(query.as_bytes())
         .find(|(key, _)| key == name)
-        .map(|(_, value)| value.into_owned())
-        .unwrap_or_default()
+        .map_or_default(|(_, value)| value.into_owned())
 }
 
 #[cfg(test)]

@@ -279,8 +279,7 @@ fn rules(text: &mut String, object: &Value, properties: &Map<String, Value>) -> 
 fn messages(schema: &Value) -> Vec<String> {
     let rules = schema["x-kubernetes-validations"]
         .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
+        .map_or_default(Vec::as_slice);
     rules
         .iter()
         .filter_map(|rule| {

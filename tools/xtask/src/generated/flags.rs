@@ -26,9 +26,7 @@ fn row(flag: &Arg) -> String {
     let name = flag.get_long().unwrap_or_default();
     let variable = flag.get_env().unwrap_or_default().to_string_lossy();
     let default = flag.get_default_values().first();
-    let default = default
-        .map(|value| format!("`{}`", value.to_string_lossy()))
-        .unwrap_or_default();
+    let default = default.map_or_default(|value| format!("`{}`", value.to_string_lossy()));
     let help = flag
         .get_long_help()
         .or_else(|| flag.get_help())

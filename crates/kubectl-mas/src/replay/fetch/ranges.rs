@@ -81,7 +81,7 @@ impl<'a> Ranges<'a> {
             .archive
             .ask(query, self.namespace, When::At(self.grid.time(step)))
             .await;
-        response.map(|matrix| matrix.series).unwrap_or_default()
+        response.map_or_default(|matrix| matrix.series)
     }
 
     fn keep(&mut self, Matrix { series, warning }: Matrix, part: &Range<usize>, samples: &mut [Sample]) {

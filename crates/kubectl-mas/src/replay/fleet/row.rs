@@ -157,7 +157,7 @@ impl Replay {
                 saving = Some(Saving {
                     percent,
                     cost: cost.times(percent / 100.0),
-                    settings: suggestion.map(|it| it.settings.clone()).unwrap_or_default(),
+                    settings: suggestion.map_or_default(|it| it.settings.clone()),
                     command: suggestion.and_then(|it| it.command.clone()),
                 });
             } else if percent < 0.0 {

@@ -47,9 +47,7 @@ impl Totals {
                 totals.cost = totals.cost.plus(replay.cost);
                 totals.short_minutes += replay.score.short_minutes;
                 totals.flaps += replay.score.flaps;
-                totals.saved = totals
-                    .saved
-                    .plus(replay.saving.as_ref().map(|it| it.cost).unwrap_or_default());
+                totals.saved = totals.saved.plus(replay.saving.as_ref().map_or_default(|it| it.cost));
                 totals.added_cost = totals.added_cost.plus(replay.added_cost.unwrap_or_default());
             }
         }

@@ -32,7 +32,7 @@ impl Requests {
         Self {
             abort: written(annotations::ABORT),
             retry: written(annotations::RETRY),
-            forget: written(annotations::FORGET).map(names).unwrap_or_default(),
+            forget: written(annotations::FORGET).map_or_default(names),
             paused_until: written(annotations::PAUSED_UNTIL)
                 .filter(|text| !text.is_empty())
                 .map(|text| text.parse().or(Err(text))),

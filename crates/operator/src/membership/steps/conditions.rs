@@ -74,8 +74,7 @@ pub(super) fn stable_when_idle(
     let last = past
         .last_result
         .as_ref()
-        .map(|last| format!("; last operation, {last}"))
-        .unwrap_or_default();
+        .map_or_default(|last| format!("; last operation, {last}"));
     if let Some(until) = back_off {
         let why = explain::back_off(past.aborts, until, last_id.unwrap_or_default());
         return Verdict::new(reason::BACKING_OFF, format!("{why}{last}{ignored}"));

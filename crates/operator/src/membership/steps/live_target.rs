@@ -349,7 +349,7 @@ fn times(pod: &v1::Pod) -> PodTimes {
     PodTimes {
         start: PodStart::from_pod(pod),
         running_since: status.container_statuses.iter().flatten().filter_map(started).max(),
-        ready_since: ready.map(|ready| ready.last_transition_time.as_ref().map(|at| at.0).unwrap_or_default()),
+        ready_since: ready.map(|ready| ready.last_transition_time.as_ref().map_or_default(|at| at.0)),
     }
 }
 

@@ -16,7 +16,7 @@ use crate::forecasts::Unavailable;
 pub(super) fn update(status: &mut Status, autoscaler: &Autoscaler, acted: &Acted, now: Timestamp) {
     let spec = autoscaler.spec.as_ref().ok();
     let planning = spec.and_then(|spec| spec.planning.as_deref());
-    let scheduled = spec.map(|spec| spec.scheduled(now)).unwrap_or_default();
+    let scheduled = spec.map_or_default(|spec| spec.scheduled(now));
     status.active_schedules = scheduled.active.iter().map(explain::schedule).collect();
     status.next_schedule = scheduled.next.as_ref().map(explain::next_schedule);
     let generation = autoscaler.snapshot.generation;

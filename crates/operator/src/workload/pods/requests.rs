@@ -80,7 +80,7 @@ fn container_requests(pod: &Value, container: &Value) -> Requests {
     let status = &pod["status"];
     let mut statuses = list(&status["containerStatuses"]).chain(list(&status["initContainerStatuses"]));
     let status = statuses.find(|status| status["name"] == container["name"]);
-    let actual = status.map(requests).unwrap_or_default();
+    let actual = status.map_or_default(requests);
     let mut requests = requests(container);
     for (name, amount) in &mut requests {
         *amount = *actual.get(name).unwrap_or(amount);
