@@ -173,7 +173,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
         readiness_loss: memory.readiness_loss.clone(),
         sources: memory.sources.clone(),
         tool_ownership: tool_ownership(input, &target),
-        missing_membership: missing_membership(input, &target),
+        missing_membership: missing_membership(input, &target).await,
         target,
         reference,
         namespace,
@@ -185,14 +185,14 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
 }
 
 /// Returns the profile that `spec.membership` should name, if a scale-down without it would lose data (M25).
-fn missing_membership(input: &Input<'_>, target: &TargetView) -> Option<String> {
+async fn missing_membership(input: &Input<'_>, target: &TargetView) -> Option<String> {
     let workload = target.workload.as_ref()?;
     // A single member that keeps its claim only stops, as in a restart.
     let only_stops = workload.keeps_claims && target.replicas <= Some(Replicas::new(1));
     if input.has_members || only_stops || input.snapshot.requests.ignores(BuiltInGate::Membership) {
         return None;
     }
-    input.context.profiles.needed_by(workload)
+    input.context.profiles.needed_by(workload).await
 }
 
 /// Returns the target's pods. Starts a watch on them if necessary, which lasts until an evaluation no longer needs

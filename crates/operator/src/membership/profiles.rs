@@ -177,11 +177,15 @@ impl Profiles {
     }
 
     /// Returns the name of a profile without which a scale-down of this workload would lose data (M25).
-    pub(crate) fn needed_by(&self, workload: &Workload) -> Option<String> {
+    pub(crate) async fn needed_by(&self, workload: &Workload) -> Option<String> {
         if let Some(name) = built_in_for(workload) {
             return Some(name.to_owned());
         }
         let objects = self.objects.as_ref()?;
+        // A list that keeps failing must not delay each scale-up.
+        if objects.listing() == Listing::Pending(None) {
+            objects.settled(FIRST_LIST).await;
+        }
         let is_needed = |name: &String| match objects.get("", name).as_deref() {
             Some(Ok(profile)) => profile.compiled.spec().is_needed_by(workload),
             Some(Err(_)) | None => false,
