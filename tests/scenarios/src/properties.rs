@@ -229,7 +229,12 @@ proptest! {
                     pause += minutes(15);
                 }
                 Loss::StoreLosesItsPast => end += setup.delay,
-                Loss::Unready(_) => length = length.max(INTERVAL),
+                // Late samples must not show unready pods together with another loss.
+                Loss::Unready(_) | Loss::CrashLoop(_) => {
+                    end += setup.delay;
+                    pause += setup.delay;
+                    length = length.max(INTERVAL);
+                }
                 _ => {}
             }
             if end + length > minutes(6 + 300) {

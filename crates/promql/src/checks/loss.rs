@@ -253,7 +253,7 @@ pub(super) async fn find_short_range<S: Store>(
             estimate = strictest([estimate, Some(Cause::ResumedPods { count })]);
         }
         let is_short = matches!(coverage, Coverage::Short);
-        if !is_short && !have_all_stopped {
+        if !is_short && !have_all_stopped && !selected.is_expiring() {
             continue;
         }
         // It is normal for series to appear and disappear while their scrape target stays up. The exception is a new

@@ -152,6 +152,14 @@ impl<'a, Scope> Selected<'a, Scope> {
         self.current.series > 0 || self.is_sparse()
     }
 
+    /// Returns whether all samples have stopped, and an instant selector is losing its series in the order of their last
+    /// scrapes.
+    pub(super) fn is_expiring(&self) -> bool {
+        let has_one_sample = self.range.as_ref().is_ok_and(|range| range.max_samples_5m <= 1);
+        let is_old = self.age() > Some(LOOKBACK_DELTA - SignedDuration::from_mins(1));
+        !self.leaf.over_time && has_one_sample && is_old && self.current.suppliers < self.current.suppliers_before
+    }
+
     /// Returns the age of the newest sample.
     pub(super) const fn age(&self) -> Option<SignedDuration> {
         self.current.newest

@@ -172,3 +172,23 @@ async fn r2_old_and_new_pods_fill_a_range_together_unless_there_is_a_gap() {
         assert_eq!(outcome(&source.check(&query, &context(name, 1)).await), expected);
     }
 }
+
+/// Without staleness markers, each series leaves an instant selector five minutes after its own last scrape.
+#[tokio::test]
+async fn r2_gauge_whose_series_expire_one_by_one_blocks_a_scale_down() {
+    let mut store = Store::default();
+    for (metric, last_ages) in [("stopped", [310, 255]), ("shrunk", [310, 5])] {
+        for (instance, last_age) in last_ages.into_iter().enumerate() {
+            let lived = (Duration::from_secs(last_age + 1200), Duration::from_secs(last_age));
+            let series = format!(r#"{metric}{{job="exporter",instance="{instance}"}}"#);
+            store.0 = store
+                .0
+                .with_history_until(&series, lived, Duration::from_mins(1), |_| 1.0);
+        }
+    }
+    let source = store.start().await;
+    for (query, holds) in [("sum(stopped)", true), ("sum(shrunk)", false)] {
+        let checked = source.check(query, &context("worker", 2)).await;
+        assert_eq!(outcome(&checked).starts_with("Fresh"), !holds, "{query}: {checked:?}");
+    }
+}

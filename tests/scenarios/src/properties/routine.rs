@@ -90,6 +90,9 @@ proptest! {
     fn r2_r8_r10_r18_day_keeps_the_needed_pods_warns_only_of_faults_and_scales_down_in_time(setup in setup(), day in day()) {
         // R8 states that limit: between rollouts that follow each other, a mean still has the zeros of starting pods.
         let deploy_every = day.deploy_every.map(|every| if setup.supplier == Supplier::Mean { i32::MAX } else { every });
+        // It states this one too: so it does if Pending pods have delayed a rollout.
+        let has_zeros = setup.supplier == Supplier::Mean && setup.exports_while_starting;
+        let deploy_every = deploy_every.filter(|_| !(has_zeros && matches!(day.fault, Some(Fault::LostNodes { .. }))));
         Record::new(&setup, Day { deploy_every, ..day }).check().map_err(TestCaseError::fail)?;
     }
 

@@ -59,7 +59,7 @@ pub(super) struct Workload {
     pub room: usize,
     strategy: Strategy,
     replicas: usize,
-    /// The last time at which an updated pod started.
+    /// The last time at which an updated pod started, or a Deployment was scaled.
     progressed: SignedDuration,
     now: SignedDuration,
 }
@@ -134,6 +134,9 @@ impl Workload {
         let started = updated.filter_map(|pod| pod.starts).filter(|at| *at <= now);
         self.progressed = started.fold(self.progressed, Ord::max);
         let before = std::mem::replace(&mut self.replicas, replicas);
+        if before != replicas && self.strategy != Strategy::Stateful {
+            self.progressed = now;
+        }
         match self.strategy {
             Strategy::Rolling { surge, unavailable } if self.outdated() > 0 => {
                 let most = |replicas: usize| replicas + (replicas * surge).div_ceil(100);
