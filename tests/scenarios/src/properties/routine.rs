@@ -264,6 +264,10 @@ fn per_pod() -> Setup {
 #[case::outage_comes_and_goes(readme(20), Day { fault: Some(outage(100, 150, (6, 2, 4))), ..change(10, 10) })]
 #[case::outage_of_a_mean(mean(20), Day { fault: Some(outage(100, 150, (33, 0, 1))), ..change(8, 8) })]
 #[case::outage_with_per_pod(per_pod(), Day { fault: Some(outage(100, 150, (12, 0, 1))), ..change(8, 8) })]
+#[case::outage_in_a_long_rollout(
+    Setup { startup: seconds(260), ..short_window(30) },
+    Day { deploy_every: Some(60), fault: Some(outage(100, 150, (29, 0, 1))), fault_at: 36, ..change(20, 8) }
+)]
 #[case::slow_deploy(readme(200), Day { deploy_every: Some(60), ..change(8, 6) })]
 #[case::slow_drain(readme(150), Day { evict_every: Some(1), ..change(4, 3) })]
 #[case::start_outlasts_the_window(Setup { is_light: true, ..mean(420) }, change(2, 3))]
