@@ -352,7 +352,13 @@ pub(super) async fn store_restarts(backend: Backend) {
     let web = start(backend, Setup::serving(HIGH)).await;
     autoscale(&web, REQUEST_RATE).await;
     web.store.server().stop().await;
-    web.wait_reading("Failed").await;
+    // Thanos responds with no series and a warning.
+    let reading = if backend == Backend::Thanos {
+        "Missing"
+    } else {
+        "Failed"
+    };
+    web.wait_reading(reading).await;
     web.holds().await;
     web.store.server().start().await.unwrap();
     web.wait_result(REQUEST_RATE, |load| load > Some(MOST)).await;

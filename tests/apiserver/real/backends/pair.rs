@@ -37,7 +37,8 @@ async fn r3_target_scales_up_but_not_down_while_one_server_of_a_pair_is_away() {
     exporter.set("load", 500.0);
     env.wait_wanted("Deployment", "web", 5).await;
     exporter.set("load", 100.0);
-    env.wait_summary_mentions("web", &["holding at 5", "warning"]).await;
+    env.wait_summary_mentions("web", &["holding at 5", "the source warns"])
+        .await;
     operator.wait_evaluations(10).await;
     assert_eq!(env.replicas("Deployment", "web").await, 5);
 
