@@ -71,7 +71,8 @@ pub struct Args {
     #[arg(long, env = "QUERY_TIMEOUT", default_value = "10", value_parser = seconds)]
     pub query_timeout: Duration,
 
-    /// Maximum size of a Prometheus response, in bytes.
+    /// Maximum size of a Prometheus response, in bytes. That of a metrics API may be twice as large. All responses
+    /// together may take 24 times this much memory, and at least 96 MiB.
     #[arg(long, env = "MAX_ANSWER_BYTES", default_value = "4194304", value_parser = bytes)]
     pub max_answer_bytes: usize,
 

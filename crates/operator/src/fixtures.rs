@@ -46,6 +46,8 @@ impl ScriptedServer {
         watches.cancel();
         let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), None, watches.clone());
         let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
+        let args = Arc::new(crate::args::Args::from_flags(["operator"]).unwrap());
+        let sources = Sources::open(args.clone(), Metrics::new(&Clock::start()).0).unwrap();
         Context {
             throttle: Arc::default(),
             phases: ScrapePhases::new(clock.clone(), watches.clone()),
@@ -58,14 +60,8 @@ impl ScriptedServer {
                 credentials_dir: None,
                 cluster_domain: "cluster.local".to_owned(),
             }),
-            sources: Arc::new(
-                Sources::open(
-                    Arc::new(crate::args::Args::from_flags(["operator"]).unwrap()),
-                    Metrics::new(&Clock::start()).0,
-                )
-                .unwrap(),
-            ),
-            metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
+            metrics_api: Arc::new(MetricsApi::new(&client, &guard, &sources.budget, &args)),
+            sources: Arc::new(sources),
             targets: Arc::new(targets),
             pods: Arc::new(pods),
             conflicts: Conflicts::watch(&client, &guard, None, &watches),

@@ -6,6 +6,7 @@ use anyhow::Context;
 use metric_autoscaler::args::Args;
 use metric_autoscaler::run;
 use metric_autoscaler::telemetry;
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 #[cfg(target_env = "musl")]
 #[global_allocator]
@@ -34,6 +35,12 @@ async fn start(args: Args) -> anyhow::Result<()> {
     #[expect(deprecated, reason = "the workspace uses ring: see Cargo.toml")]
     let installed = rustls::crypto::ring::default_provider().install_default();
     installed.ok().context("failed to install the rustls crypto provider")?;
+    // Each source can have 512 connections, and containerd's soft limit is 1,024 open files.
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = files.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, files) {
+        tracing::debug!(%error, "failed to raise the limit on open files");
+    }
     Box::pin(run(args)).await?;
     Ok(())
 }

@@ -12,6 +12,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use autoscaler_core::{Failure, FailureClass};
+use autoscaler_promql::budget::Budget;
 use autoscaler_promql::{Prometheus, SourceConfig, SourceError};
 use tokio::task::spawn_blocking;
 
@@ -25,6 +26,12 @@ pub(crate) const DEFAULT: &str = autoscaler_evaluation::spec::DEFAULT_SOURCE;
 
 /// The interval at which the sources file is checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The memory for all responses together, unless `--max-answer-bytes` is raised. It is a quarter of the shipped memory
+/// limit, and 10,000 autoscalers with forecasts need the rest (R46).
+const MIN_BUDGET: usize = 96 << 20;
+/// The memory for all responses together, as a multiple of `--max-answer-bytes`.
+const BUDGET_RESPONSES: usize = 24;
 
 /// An error in the configuration of the sources.
 #[derive(Debug, thiserror::Error)]
@@ -47,6 +54,8 @@ pub enum SourcesError {
 pub(crate) struct Sources {
     args: Arc<Args>,
     metrics: Metrics,
+    /// The memory for the responses of all sources and metrics APIs.
+    pub budget: Arc<Budget>,
     /// The client of the default source, or `None` if `--prometheus-url` is not set.
     default_source: Option<Arc<Prometheus>>,
     list: RwLock<List>,
@@ -71,12 +80,14 @@ struct Source {
 impl Sources {
     /// Loads the sources from the flags and the sources file. Sends no requests.
     pub(crate) fn open(args: Arc<Args>, metrics: Metrics) -> Result<Self, SourcesError> {
+        let budget = Budget::new(MIN_BUDGET.max(args.max_answer_bytes.saturating_mul(BUDGET_RESPONSES)));
         let default_source = flags::config(&args)
-            .map(|config| connect(DEFAULT, config, &metrics))
+            .map(|config| connect(DEFAULT, config, &metrics, &budget))
             .transpose()?;
         let sources = Self {
             args,
             metrics,
+            budget,
             default_source,
             list: RwLock::default(),
         };
@@ -142,7 +153,7 @@ impl Sources {
             let client = match (&entry.config, same.map(|same| &same.client)) {
                 (None, _) => self.default_client(),
                 (Some(_), Some(Ok(client))) => Ok(Arc::clone(client)),
-                (Some(config), _) => match connect(&name, config.clone(), &self.metrics) {
+                (Some(config), _) => match connect(&name, config.clone(), &self.metrics, &self.budget) {
                     Ok(client) => Ok(client),
                     // A missing or invalid Secret of one team must not affect the other sources.
                     Err(error @ (SourceError::Read { .. } | SourceError::Content { .. } | SourceError::Client(_))) => {
@@ -232,8 +243,13 @@ impl PartialEq for Source {
     }
 }
 
-fn connect(name: &str, config: SourceConfig, metrics: &Metrics) -> Result<Arc<Prometheus>, SourceError> {
-    Prometheus::observed(config, Arc::new(metrics.source_observer(name))).map(Arc::new)
+fn connect(
+    name: &str,
+    config: SourceConfig,
+    metrics: &Metrics,
+    budget: &Arc<Budget>,
+) -> Result<Arc<Prometheus>, SourceError> {
+    Prometheus::observed(config, Arc::new(metrics.source_observer(name)), budget.clone()).map(Arc::new)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
 use crate::back_off;
+use crate::budget::Budget;
 use crate::observer::NoObserver;
 use crate::response::{self, Labels, is_info};
 use crate::source::{Raw, Source, SourceConfig, SourceError, Transport, When};
@@ -75,7 +76,7 @@ impl Archive {
     /// URL matters then.
     pub fn through(config: SourceConfig, transport: Option<Arc<dyn Transport>>) -> Result<Self, SourceError> {
         let deadline = config.query_timeout + config.connect_timeout;
-        let mut source = Source::new(config)?;
+        let mut source = Source::new(config, Budget::unlimited())?;
         source.transport = transport;
         let source = Arc::new(source);
         Ok(Self {
@@ -96,7 +97,7 @@ impl Archive {
                 .source
                 .call("metadata", vec![("metric", name.to_owned())], namespace);
             let response = timeout(self.deadline, request).await.ok()?.ok()?;
-            let body: serde_json::Value = serde_json::from_slice(&response.body).ok()?;
+            let body: serde_json::Value = serde_json::from_slice(&response.body.bytes).ok()?;
             let Some(entries) = body["data"][name].as_array().filter(|entries| !entries.is_empty()) else {
                 continue;
             };
@@ -136,14 +137,14 @@ impl Archive {
 }
 
 pub(crate) fn parse(raw: &Raw) -> Result<Matrix, Refusal> {
-    let Raw { status, body, .. } = raw;
+    let (status, body) = (raw.status, &raw.body.bytes);
     let envelope: Envelope = serde_json::from_slice(body).unwrap_or_default();
-    let Some(series) = envelope.data.filter(|_| *status == 200).and_then(Data::series) else {
-        let failure = response::parse(*status, body).err();
+    let Some(series) = envelope.data.filter(|_| status == 200).and_then(Data::series) else {
+        let failure = response::parse(status, body).err();
         return Err(Refusal {
             failure: failure.unwrap_or(Failure::of(FailureClass::WrongResultType)),
             words: envelope.error,
-            retry_after: raw.retry_after.and_then(|delay| back_off::length(*status, delay)),
+            retry_after: raw.retry_after.and_then(|delay| back_off::length(status, delay)),
         });
     };
     let is_partial = envelope.is_partial == Some(true);
@@ -212,12 +213,16 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::budget::Body;
 
     fn parse_json(status: u16, body: &Value) -> Result<Matrix, Refusal> {
         parse(&Raw {
             status,
             retry_after: None,
-            body: body.to_string().into_bytes(),
+            body: Body {
+                bytes: body.to_string().into_bytes(),
+                charge: Budget::unlimited().charge(&"shop".into()),
+            },
         })
     }
 

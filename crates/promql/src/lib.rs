@@ -10,6 +10,7 @@
 //! Numbers such as R2 and M1 refer to the rules in `docs/reference/rules.md`.
 
 pub mod archive;
+pub mod budget;
 pub mod checks;
 pub mod metric_names;
 pub mod mistakes;
@@ -20,13 +21,13 @@ pub mod pod_names;
 mod quoting;
 pub mod response;
 pub mod single_flight;
+pub mod slots;
 pub mod source;
 pub mod user_input;
 
 mod back_off;
 mod health;
 mod prometheus;
-mod slots;
 
 pub use checks::{ProbeContext, SampleTimes, Workload};
 pub use observer::{Observer, Outcome, RequestKind};

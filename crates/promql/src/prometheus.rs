@@ -8,15 +8,15 @@ use std::time::Duration;
 use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use crate::back_off::BackOff;
+use crate::budget::{Body, Budget, Charge};
 use crate::health::Health;
 use crate::observer::{NoObserver, Observer, Outcome, RequestKind};
 use crate::plan::{PlanError, PlannedQuery};
 use crate::response::{self, Answer, Indexed, OwnSeries, QueryResult, Value};
 use crate::single_flight::{Pending, Sent, Sharing, SingleFlight};
-use crate::slots::{Queue, Slots};
 use crate::source::{NAMESPACE, Raw, Size, Source, SourceConfig, SourceError};
 
 mod history;
@@ -35,6 +35,8 @@ const PAST_AGE: Duration = Duration::from_mins(5);
 const MAX_PAST_RESPONSES: usize = 65_536;
 /// The maximum number of series in a response that is cached for other callers.
 const MAX_CACHED_SERIES: usize = 64;
+/// The memory of a cache entry without its query and its series, in bytes.
+const ENTRY_SIZE: usize = 400;
 
 type Fetched = Result<Arc<Indexed>, Failure>;
 
@@ -47,8 +49,9 @@ pub struct Prometheus {
     picked_responses: Arc<SingleFlight<Fetched>>,
     /// The responses to the expensive probes: those that read [`HISTORY`](crate::checks::HISTORY), or large jobs.
     past_responses: Arc<SingleFlight<Fetched>>,
-    /// The queue in which this client's requests wait for a slot.
-    queue: Arc<Queue>,
+    namespace: Arc<str>,
+    /// The lock that lets the namespace fetch one history at a time.
+    history_turn: tokio::sync::Mutex<()>,
     /// The clients of the namespaces, for as long as they are in use.
     namespaces: Mutex<HashMap<String, Weak<Self>>>,
 }
@@ -58,8 +61,6 @@ pub struct Prometheus {
 #[derive(Debug)]
 struct Requests {
     source: Arc<Source>,
-    slots: Arc<Slots>,
-    namespace: String,
     back_off: BackOff,
     health: Health,
     observer: Arc<dyn Observer>,
@@ -69,17 +70,20 @@ impl Prometheus {
     /// Creates a client and reads its credential files, but sends no request. Fails if the URL, a header or a file is
     /// invalid, in which case the operator should not start.
     pub fn new(config: SourceConfig) -> Result<Self, SourceError> {
-        Self::observed(config, Arc::new(NoObserver))
+        Self::observed(config, Arc::new(NoObserver), Budget::unlimited())
     }
 
-    /// Creates a client that reports its requests to `observer`.
-    pub fn observed(config: SourceConfig, observer: Arc<dyn Observer>) -> Result<Self, SourceError> {
-        Ok(Self::of_source(Arc::new(Source::new(config)?), observer))
+    /// Creates a client that reports its requests to `observer`, and whose responses take memory from `budget`.
+    pub fn observed(
+        config: SourceConfig,
+        observer: Arc<dyn Observer>,
+        budget: Arc<Budget>,
+    ) -> Result<Self, SourceError> {
+        Ok(Self::of_source(Arc::new(Source::new(config, budget)?), observer))
     }
 
     pub(crate) fn of_source(source: Arc<Source>, observer: Arc<dyn Observer>) -> Self {
-        let slots = Slots::new(source.max_concurrent());
-        Self::over(source, Arc::new(slots), observer, NAMESPACE)
+        Self::over(source, observer, NAMESPACE)
     }
 
     /// Returns the client for the autoscalers of a namespace. The namespaces get the source's slots in turn.
@@ -88,12 +92,7 @@ impl Prometheus {
     /// A rejected or throttled tenant then does not affect the others. All namespaces share the connections and the
     /// limit on concurrent requests.
     pub fn for_namespace(&self, namespace: &str) -> Arc<Self> {
-        let Requests {
-            source,
-            slots,
-            observer,
-            ..
-        } = &*self.requests;
+        let Requests { source, observer, .. } = &*self.requests;
         let mut clients = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(client) = clients.get(namespace).and_then(Weak::upgrade) {
             return client;
@@ -102,14 +101,15 @@ impl Prometheus {
             clients.retain(|_, client| client.strong_count() > 0);
         }
         let client = Arc::new(if source.has_tenants() {
-            Self::over(source.clone(), slots.clone(), observer.clone(), namespace)
+            Self::over(source.clone(), observer.clone(), namespace)
         } else {
             Self {
                 requests: self.requests.clone(),
                 responses: self.responses.clone(),
                 picked_responses: self.picked_responses.clone(),
                 past_responses: self.past_responses.clone(),
-                queue: Arc::default(),
+                namespace: namespace.into(),
+                history_turn: tokio::sync::Mutex::default(),
                 namespaces: Mutex::default(),
             }
         });
@@ -122,12 +122,10 @@ impl Prometheus {
         Arc::as_ptr(&self.requests).addr()
     }
 
-    fn over(source: Arc<Source>, slots: Arc<Slots>, observer: Arc<dyn Observer>, namespace: &str) -> Self {
+    fn over(source: Arc<Source>, observer: Arc<dyn Observer>, namespace: &str) -> Self {
         Self {
             requests: Arc::new(Requests {
                 source,
-                slots,
-                namespace: namespace.to_owned(),
                 back_off: BackOff::default(),
                 health: Health::default(),
                 observer,
@@ -135,13 +133,19 @@ impl Prometheus {
             responses: SingleFlight::new(),
             picked_responses: SingleFlight::new(),
             past_responses: SingleFlight::with_max_entries(MAX_PAST_RESPONSES),
-            queue: Arc::default(),
+            namespace: namespace.into(),
+            history_turn: tokio::sync::Mutex::default(),
             namespaces: Mutex::default(),
         }
     }
 
     pub(crate) fn health(&self) -> &Health {
         &self.requests.health
+    }
+
+    /// Returns an empty charge to this namespace's share of the memory for responses.
+    pub(crate) fn charge(&self) -> Charge {
+        self.requests.source.budget.charge(&self.namespace)
     }
 
     /// Reads a query once, without any check.
@@ -173,6 +177,9 @@ impl Prometheus {
         own: Option<OwnSeries<'_>>,
         deadline: Instant,
     ) -> Result<(Arc<Answer>, QueryResult), Reading> {
+        // These caches may get no further request, and would then keep their expired responses.
+        self.picked_responses.sweep();
+        self.past_responses.sweep();
         let (evidence, text) = (evidence(query)?, query.shared_text());
         let response = self.fetch_picked(RequestKind::Query, query, &text, own, deadline).await;
         let response = response.map_err(|failure| Reading::Failed(explained(failure, query)))?;
@@ -258,26 +265,16 @@ impl Prometheus {
     ) -> impl FnOnce(Sent) -> BoxFuture<'static, Fetched> {
         move |sent| {
             let (requests, text) = (Arc::clone(&self.requests), Arc::clone(text));
-            let queue = Arc::clone(&self.queue);
-            async move { requests.send(&queue, kind, &text, size, &sent).await }.boxed()
+            let namespace = Arc::clone(&self.namespace);
+            async move { requests.send(&namespace, kind, &text, size, &sent).await }.boxed()
         }
     }
 
-    async fn wait(
-        &self,
-        kind: RequestKind,
-        Pending {
-            answer: response,
-            joined,
-        }: Pending<Fetched>,
-        deadline: Instant,
-    ) -> Fetched {
-        if joined {
+    async fn wait(&self, kind: RequestKind, pending: Pending<Fetched>, deadline: Instant) -> Fetched {
+        if pending.joined {
             self.requests.observer.shared(kind);
         }
-        timeout_at(deadline, response)
-            .await
-            .unwrap_or(Err(Failure::of(FailureClass::Timeout)))
+        self.requests.source.slots.wait(pending, deadline).await
     }
 }
 
@@ -325,24 +322,32 @@ fn sharing(kind: RequestKind) -> Sharing {
     }
 }
 
+fn has_room(outcome: &Fetched) -> bool {
+    outcome
+        .as_ref()
+        .map_or(true, |response| response.charge().may_be_cached())
+}
+
 fn is_complete(outcome: &Fetched) -> bool {
-    outcome.as_ref().is_ok_and(|response| !response.whole.warned)
+    has_room(outcome) && outcome.as_ref().is_ok_and(|response| !response.whole.warned)
 }
 
 fn is_cacheable(outcome: &Fetched) -> bool {
-    outcome.as_ref().is_ok_and(|response| match &response.whole.value {
-        Value::Scalar(_) | Value::Other => true,
-        Value::Vector(series) => series.len() <= MAX_CACHED_SERIES,
-    })
+    has_room(outcome)
+        && outcome.as_ref().is_ok_and(|response| match &response.whole.value {
+            Value::Scalar(_) | Value::Other => true,
+            Value::Vector(series) => series.len() <= MAX_CACHED_SERIES,
+        })
 }
 
 impl Requests {
     /// Waits until the concurrency limit allows another request, and sends it. Dropping the future cancels the request
     /// and releases its permit.
-    async fn send(self: Arc<Self>, queue: &Queue, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Fetched {
+    async fn send(self: Arc<Self>, namespace: &str, kind: RequestKind, text: &str, size: Size, sent: &Sent) -> Fetched {
         // Slow queries are tracked per tenant, because a query that hangs for one tenant may be fast for the others.
-        let slot_key = format!("{} {text}", self.namespace);
-        let _slot = self.slots.acquire(queue, &slot_key).await;
+        let tenant = self.source.has_tenants().then_some(namespace);
+        let is_probe = matches!(kind, RequestKind::Probe | RequestKind::PastProbe | RequestKind::Proof);
+        let slot = self.source.slots.acquire(namespace, (tenant, text), is_probe).await;
         let now = sent.now();
         if let Some(failure) = self.back_off.failure(text, now) {
             return Err(failure);
@@ -350,20 +355,23 @@ impl Requests {
         let record = Recorded {
             requests: &self,
             kind,
-            slot_key: &slot_key,
             sent: now,
             ended: false,
         };
-        let result = match self.source.send(text, &self.namespace, size).await {
-            Ok(raw) => self.read(text, &raw),
-            Err(failure) => Err(failure),
-        };
+        // Boxed, because thousands of requests may be waiting for a slot.
+        let raw = Box::pin(self.source.send(text, namespace, size)).await;
+        let result = raw.and_then(|raw| self.read(text, raw));
+        slot.end(result.as_ref().err());
         record.end(&result);
         result.map_err(|failure| self.source.with_url_hint(failure))
     }
 
-    fn read(&self, text: &str, raw: &Raw) -> Fetched {
-        let result = response::parse(raw.status, &raw.body).map(Indexed::new).map(Arc::new);
+    fn read(&self, text: &str, raw: Raw) -> Fetched {
+        let Body { bytes, mut charge } = raw.body;
+        let result = response::parse(raw.status, &bytes).and_then(|answer| {
+            charge.resize(ENTRY_SIZE + text.len() + answer.size())?;
+            Ok(Arc::new(Indexed::new(answer, charge)))
+        });
         let back_off = |delay| self.back_off.begin(text, raw.status, delay, Instant::now());
         match raw.retry_after.and_then(back_off) {
             Some(failure) => result.map_err(|_| failure),
@@ -376,7 +384,6 @@ impl Requests {
 struct Recorded<'a> {
     requests: &'a Requests,
     kind: RequestKind,
-    slot_key: &'a str,
     sent: Instant,
     ended: bool,
 }
@@ -384,18 +391,13 @@ struct Recorded<'a> {
 impl Recorded<'_> {
     fn end(mut self, result: &Fetched) {
         self.ended = true;
-        let Requests { slots, health, .. } = self.requests;
+        let health = &self.requests.health;
         match result {
             Ok(_) => {
-                slots.responded(self.slot_key);
                 health.responded(self.sent);
                 self.observe(Outcome::Answered);
             }
             Err(failure) => {
-                match failure.class {
-                    FailureClass::Timeout => slots.timed_out(self.slot_key, self.sent.elapsed()),
-                    _ => slots.responded(self.slot_key),
-                }
                 health.failed(self.sent, failure.class);
                 self.observe(Outcome::Failed(failure.class));
             }
@@ -410,7 +412,6 @@ impl Recorded<'_> {
 impl Drop for Recorded<'_> {
     fn drop(&mut self) {
         if !self.ended {
-            self.requests.slots.timed_out(self.slot_key, self.sent.elapsed());
             self.requests.health.timed_out(self.sent);
             self.observe(Outcome::Abandoned);
         }

@@ -98,6 +98,15 @@ pub fn parse(status: u16, body: &[u8]) -> Result<Answer, Failure> {
 }
 
 impl Answer {
+    /// Estimates the memory of the series, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        /// The allocator's overhead for the two allocations of [`Labels`].
+        const OVERHEAD: usize = 48;
+        let Value::Vector(series) = &self.value else { return 0 };
+        let labels = |one: &Series| one.labels.text.len() + size_of_val(&*one.labels.ends) + OVERHEAD;
+        series.capacity() * size_of::<Series>() + series.iter().map(labels).sum::<usize>()
+    }
+
     /// Converts the result to a reading (R4). `evidence` says whether a numeric reading has been probed.
     ///
     /// A native histogram, a string or a range vector is a failure, which the user can fix only by changing the query.
@@ -192,11 +201,11 @@ impl Data {
     fn value(self) -> Option<Value> {
         match self {
             Self::Scalar(sample) => sample.number().map(Value::Scalar),
-            Self::Vector(series) => series
-                .into_iter()
-                .map(RawSeries::series)
-                .collect::<Option<_>>()
-                .map(Value::Vector),
+            Self::Vector(series) => {
+                let mut series: Vec<_> = series.into_iter().map(RawSeries::series).collect::<Option<_>>()?;
+                series.shrink_to_fit();
+                Some(Value::Vector(series))
+            }
             Self::Matrix(_) | Self::String(_) => Some(Value::Other),
         }
     }

@@ -73,6 +73,8 @@ pub struct Pending<A: Clone> {
     pub answer: Flight<A>,
     /// Whether the caller reuses another caller's request or response.
     pub joined: bool,
+    /// When the request was sent.
+    pub sent: Sent,
 }
 
 impl<A: Clone> fmt::Debug for Pending<A> {
@@ -113,8 +115,15 @@ impl<A: Clone + Send + Sync + 'static> SingleFlight<A> {
         W: Future<Output = A> + Send + 'static,
     {
         let mut cache = self.lock();
-        if let Some(answer) = cache.entries.get(key).and_then(|entry| entry.usable(sharing)) {
-            return Pending { answer, joined: true };
+        if let Some(entry) = cache.entries.get(key)
+            && let Some(answer) = entry.usable(sharing)
+        {
+            let sent = entry.sent.clone();
+            return Pending {
+                answer,
+                joined: true,
+                sent,
+            };
         }
         let sent = Sent::default();
         let answer = self.flight(key, &sent, sharing, keep, work(sent.clone()));
@@ -123,12 +132,21 @@ impl<A: Clone + Send + Sync + 'static> SingleFlight<A> {
             cache.entries.insert(
                 Arc::clone(key),
                 Entry {
-                    sent,
+                    sent: sent.clone(),
                     state: State::InFlight(under_way),
                 },
             );
         }
-        Pending { answer, joined: false }
+        Pending {
+            answer,
+            joined: false,
+            sent,
+        }
+    }
+
+    /// Removes expired responses, if that is due.
+    pub(crate) fn sweep(&self) {
+        self.lock().sweep();
     }
 
     /// Returns when the request with this key was last sent, if it is still in flight or cached.
@@ -214,6 +232,11 @@ impl Sent {
     /// Records the current time as the send time, unless one is set already, and returns the send time.
     pub fn now(&self) -> Instant {
         *self.0.get_or_init(Instant::now)
+    }
+
+    /// Returns whether the request has been sent.
+    pub(crate) fn is_set(&self) -> bool {
+        self.0.get().is_some()
     }
 
     fn is(&self, other: &Self) -> bool {

@@ -1,241 +1,195 @@
-//! Limits the concurrent requests to a source. Each request needs a slot, which is a concurrency permit.
+//! Limits the concurrent requests to a source (R27). Each request needs a slot, which is a concurrency permit. The number
+//! of slots follows what the source can take (`limit`).
 //!
-//! A query whose last request timed out is called a laggard, until it gets a response or five minutes pass. All
-//! laggards together may use only half of the slots. So even twenty hanging queries can block the others only once,
-//! until their first timeout.
+//! Namespaces are served in turn. Within one, probes go first, because they complete an evaluation that has begun. A
+//! query keeps its place from one evaluation to the next until it gets a response, so none starves.
 //!
-//! Namespaces are served in turn. Each has a [`Queue`], and only the first request of a queue waits for a slot.
+//! A query whose last request timed out or was rejected is called a laggard, until it gets a response. All laggards
+//! together may use only half of the slots. So hanging queries can block the others only once, until their first
+//! timeout.
+
+mod gate;
+mod limit;
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::ops::RangeInclusive;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::{self, Semaphore, SemaphorePermit};
-use tokio::time::Instant;
+use autoscaler_core::{Failure, FailureClass};
+use tokio::time::{Instant, timeout_at};
+
+use self::gate::{Gate, Pass};
+use self::limit::Limit;
+use crate::single_flight::Pending;
 
 /// The minimum time that a request must have waited for its query to count as slow. A request that is cancelled sooner
 /// might still have been fast.
 const MIN_SLOW_TIME: Duration = Duration::from_millis(500);
-/// How long after a timeout a query is restricted to half of the concurrency permits.
-const LAGGARD_EXPIRY: Duration = Duration::from_mins(5);
-/// The maximum number of concurrent range queries. Each reads up to a day of samples.
-const MAX_RANGE_QUERIES: usize = 2;
-/// The smallest number of timed-out queries at which expired entries are removed.
+/// How long an unanswered query is remembered after its last attempt. It is longer than the longest interval.
+const EXPIRY: Duration = Duration::from_mins(65);
+/// The smallest number of unanswered queries at which expired entries are removed.
 const SMALLEST_SWEEP: usize = 64;
 
 /// The concurrency permits for the requests to one source.
 #[derive(Debug)]
-pub(crate) struct Slots {
-    all: Semaphore,
-    /// An additional limit for queries that recently timed out: together they get at most half of all permits.
-    for_laggards: Semaphore,
-    /// A separate limit for range queries, so that they never delay an evaluation.
-    for_ranges: Semaphore,
-    laggards: Mutex<Laggards>,
-    hasher: RandomState,
+pub struct Slots {
+    all: Gate,
+    for_laggards: Gate,
+    state: Mutex<State>,
 }
 
-/// The hashes of the queries that recently timed out, with their expiry times. A hash collision is harmless: it only
-/// restricts a second query as well.
-#[derive(Debug, Default)]
-struct Laggards {
-    until: HashMap<u64, Instant>,
+#[derive(Debug)]
+struct State {
+    limit: Limit,
+    /// The queries without a response, by their hashes. A collision is harmless: it only moves a query in its queue.
+    unanswered: HashMap<u64, Unanswered>,
     sweep_at: usize,
 }
 
-/// The waiting requests of one namespace. Tokio's locks and semaphores are granted in order of arrival.
-#[derive(Debug, Default)]
-pub(crate) struct Queue {
-    all: sync::Mutex<()>,
-    laggards: sync::Mutex<()>,
-    ranges: sync::Mutex<()>,
+#[derive(Debug, Clone, Copy)]
+struct Unanswered {
+    since: Instant,
+    last_attempt: Instant,
+    lags: bool,
 }
 
-impl Queue {
-    /// Waits until the namespace fetches no other history.
-    pub(crate) async fn first_for_ranges(&self) -> sync::MutexGuard<'_, ()> {
-        self.ranges.lock().await
-    }
-}
-
-/// A permit to have one request in flight.
+/// A permit to have one request in flight. Dropping it without [`Slot::end`] counts as a timeout.
 #[derive(Debug)]
-pub(crate) struct Slot<'a> {
-    _among_laggards: Option<SemaphorePermit<'a>>,
-    _among_all: SemaphorePermit<'a>,
+pub struct Slot<'a> {
+    slots: &'a Slots,
+    query: u64,
+    sent: Instant,
+    ending: Ending,
+    among_laggards: Option<Pass<'a>>,
+    _among_all: Pass<'a>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Ending {
+    Response,
+    Timeout,
+    Rejection { is_quota: bool },
 }
 
 impl Slots {
-    pub(crate) fn new(count: usize) -> Self {
-        let count = count.clamp(1, Semaphore::MAX_PERMITS);
+    /// Creates the slots for requests with this timeout. Their number stays within `range`.
+    pub fn new(range: &RangeInclusive<u32>, timeout: Duration) -> Self {
+        let limit = Limit::new(range, timeout);
         Self {
-            all: Semaphore::new(count),
-            for_laggards: Semaphore::new((count / 2).max(1)),
-            for_ranges: Semaphore::new(MAX_RANGE_QUERIES),
-            laggards: Mutex::default(),
-            hasher: RandomState::new(),
+            all: Gate::new(limit.value()),
+            for_laggards: Gate::new(limit.value().div_ceil(2)),
+            state: Mutex::new(State {
+                limit,
+                unanswered: HashMap::new(),
+                sweep_at: SMALLEST_SWEEP,
+            }),
         }
     }
 
-    /// Waits for a permit to send this query.
-    pub(crate) async fn acquire(&self, queue: &Queue, text: &str) -> Slot<'_> {
-        let among_laggards = if self.lags(text) {
-            Some(in_turn(&queue.laggards, &self.for_laggards).await)
+    /// Waits for a permit to send a query of this namespace.
+    pub async fn acquire(&self, namespace: &str, query: impl Hash, is_probe: bool) -> Slot<'_> {
+        let hasher = BuildHasherDefault::<DefaultHasher>::new();
+        let (queue, query) = (hasher.hash_one(namespace), hasher.hash_one(query));
+        let Unanswered { since, lags, .. } = self.lock().attempt(query);
+        let place = (!is_probe).then_some(since);
+        let among_laggards = if lags {
+            Some(self.for_laggards.enter(queue, place).await)
         } else {
             None
         };
         Slot {
-            _among_laggards: among_laggards,
-            _among_all: in_turn(&queue.all, &self.all).await,
+            _among_all: self.all.enter(queue, place).await,
+            among_laggards,
+            slots: self,
+            query,
+            sent: Instant::now(),
+            ending: Ending::Timeout,
         }
     }
 
-    /// Waits for a permit to send a range query.
-    pub(crate) async fn acquire_for_range(&self) -> SemaphorePermit<'_> {
-        acquire(&self.for_ranges).await
-    }
-
-    /// Records that the source has responded to this query. This lifts the restriction from an earlier timeout.
-    pub(crate) fn responded(&self, text: &str) {
-        let hash = self.hasher.hash_one(text);
-        self.lock().until.remove(&hash);
-    }
-
-    /// Records that this query got no response within `after`. For a while, it may then use only half of the permits.
-    pub(crate) fn timed_out(&self, text: &str, after: Duration) {
-        if after < MIN_SLOW_TIME {
-            return;
+    /// Waits until `deadline` for a request that needs one of these slots.
+    ///
+    /// Gives up earlier if the request has no slot while a response could still arrive in time. Otherwise a saturated
+    /// source would get each request just before it is cancelled, and would respond to none.
+    pub async fn wait<T: Clone>(&self, pending: Pending<Result<T, Failure>>, deadline: Instant) -> Result<T, Failure> {
+        let Pending { mut answer, sent, .. } = pending;
+        let latency = self.lock().limit.latency();
+        let margin = (2 * latency).min(deadline.duration_since(Instant::now()) / 2);
+        if let Ok(response) = timeout_at(deadline - margin, &mut answer).await {
+            return response;
         }
-        let (hash, now) = (self.hasher.hash_one(text), Instant::now());
-        let mut laggards = self.lock();
-        laggards.sweep(now);
-        laggards.until.insert(hash, now + LAGGARD_EXPIRY);
-    }
-
-    fn lags(&self, text: &str) -> bool {
-        let hash = self.hasher.hash_one(text);
-        self.lock()
-            .until
-            .get(&hash)
-            .is_some_and(|until| Instant::now() < *until)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Laggards> {
-        self.laggards.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Laggards {
-    fn sweep(&mut self, now: Instant) {
-        if self.until.len() >= self.sweep_at.max(SMALLEST_SWEEP) {
-            self.until.retain(|_, until| now < *until);
-            self.sweep_at = 2 * self.until.len();
+        let timeout = Failure::of(FailureClass::Timeout);
+        if !sent.is_set() {
+            return Err(timeout.because(
+                "the query had to wait for others and was not sent, because the source is saturated or does not \
+                 respond; give the source more capacity, or raise intervalSeconds",
+            ));
         }
+        timeout_at(deadline, answer).await.unwrap_or(Err(timeout))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Waits to be first in the queue, and then for a permit.
-async fn in_turn<'a>(queue: &sync::Mutex<()>, slots: &'a Semaphore) -> SemaphorePermit<'a> {
-    let _first = queue.lock().await;
-    acquire(slots).await
+impl State {
+    /// Records an attempt to send a query, and returns what is known about it.
+    fn attempt(&mut self, query: u64) -> Unanswered {
+        let now = Instant::now();
+        if self.unanswered.len() >= self.sweep_at {
+            self.unanswered.retain(|_, known| now < known.last_attempt + EXPIRY);
+            self.sweep_at = SMALLEST_SWEEP.max(2 * self.unanswered.len());
+        }
+        let known = self.unanswered.entry(query).or_insert(Unanswered {
+            since: now,
+            last_attempt: now,
+            lags: false,
+        });
+        known.last_attempt = now;
+        *known
+    }
 }
 
-async fn acquire(slots: &Semaphore) -> SemaphorePermit<'_> {
-    slots.acquire().await.expect("the semaphore is never closed")
+impl Slot<'_> {
+    /// Releases the permit of a request that has ended, with its failure if it has one.
+    pub fn end(mut self, failure: Option<&Failure>) {
+        self.ending = match failure {
+            Some(failure) if failure.class == FailureClass::Timeout => Ending::Timeout,
+            Some(failure) if failure.class.is_absence() => Ending::Rejection {
+                is_quota: failure.status == Some(429),
+            },
+            Some(_) | None => Ending::Response,
+        };
+    }
+}
+
+impl Drop for Slot<'_> {
+    fn drop(&mut self) {
+        let Slots { all, for_laggards, .. } = self.slots;
+        let mut demand = all.demand();
+        demand.has_waiting |= for_laggards.demand().has_waiting;
+        let mut state = self.slots.lock();
+        match self.ending {
+            Ending::Timeout if self.sent.elapsed() < MIN_SLOW_TIME => return,
+            Ending::Response => state.limit.responded(self.sent, demand),
+            // A query that fails every time says nothing about the source.
+            _ if self.among_laggards.is_some() => {}
+            Ending::Timeout => state.limit.timed_out(self.sent, demand),
+            Ending::Rejection { is_quota } => state.limit.rejected(self.sent, is_quota),
+        }
+        if matches!(self.ending, Ending::Response) {
+            state.unanswered.remove(&self.query);
+        } else if let Some(known) = state.unanswered.get_mut(&self.query) {
+            // It has had its turn.
+            (known.since, known.lags) = (Instant::now(), true);
+        }
+        all.resize(state.limit.value());
+        for_laggards.resize(state.limit.value().div_ceil(2));
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use futures::FutureExt;
-
-    use super::*;
-
-    const LONG: Duration = Duration::from_secs(10);
-
-    #[test]
-    fn timed_out_queries_get_only_half_of_the_concurrency_permits() {
-        let slots = Slots::new(4);
-        for text in ["a", "b", "c"] {
-            slots.timed_out(text, LONG);
-        }
-        let held: Vec<_> = ["a", "b"]
-            .map(|text| slots.acquire(&Queue::default(), text).now_or_never())
-            .into();
-        assert!(held.iter().all(Option::is_some));
-        assert!(slots.acquire(&Queue::default(), "c").now_or_never().is_none());
-        let others: Vec<_> = ["x", "y"]
-            .map(|text| slots.acquire(&Queue::default(), text).now_or_never())
-            .into();
-        assert!(others.iter().all(Option::is_some));
-        assert!(slots.acquire(&Queue::default(), "z").now_or_never().is_none());
-    }
-
-    #[test]
-    fn timed_out_query_is_unrestricted_again_after_a_response() {
-        let slots = Slots::new(2);
-        for text in ["a", "b"] {
-            slots.timed_out(text, LONG);
-        }
-        let _held = slots.acquire(&Queue::default(), "a").now_or_never().unwrap();
-        assert!(slots.acquire(&Queue::default(), "b").now_or_never().is_none());
-        slots.responded("b");
-        assert!(slots.acquire(&Queue::default(), "b").now_or_never().is_some());
-    }
-
-    #[test]
-    fn request_cancelled_within_500_ms_does_not_count_as_slow() {
-        let slots = Slots::new(2);
-        slots.timed_out("a", Duration::from_millis(499));
-        assert!(!slots.lags("a"));
-        slots.timed_out("a", MIN_SLOW_TIME);
-        assert!(slots.lags("a"));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn timed_out_query_is_unrestricted_again_after_five_minutes() {
-        let slots = Slots::new(2);
-        slots.timed_out("a", LONG);
-        tokio::time::advance(Duration::from_secs(299)).await;
-        assert!(slots.lags("a"));
-        tokio::time::advance(Duration::from_secs(1)).await;
-        assert!(!slots.lags("a"));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn expired_records_of_timed_out_queries_are_removed() {
-        let slots = Slots::new(2);
-        for round in 0..100 {
-            for text in 0..10 {
-                slots.timed_out(&format!("{round} {text}"), LONG);
-            }
-            tokio::time::advance(LAGGARD_EXPIRY).await;
-        }
-        assert!(slots.lock().until.len() <= SMALLEST_SWEEP);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn r27_namespaces_get_free_slots_in_turn_and_one_alone_gets_all() {
-        let (slots, start) = (Slots::new(4), Instant::now());
-        let [busy, neighbor] = [(); 2].map(|()| Queue::default());
-        let sent_at = async |queue| {
-            let _slot = slots.acquire(queue, "slow").await;
-            let sent = start.elapsed().as_secs();
-            tokio::time::sleep(Duration::from_secs(3)).await;
-            sent
-        };
-        let queues = [&busy; 20].into_iter().chain([&neighbor; 2]);
-        let seconds = futures::future::join_all(queues.map(sent_at)).await;
-        assert_eq!(seconds[..4], [0; 4]);
-        assert_eq!(seconds[20], 3);
-        assert!(seconds[21] <= 6, "{seconds:?}");
-        assert_eq!(start.elapsed().as_secs(), 18, "no slot stays unused");
-    }
-
-    #[test]
-    fn timed_out_query_can_still_run_if_the_concurrency_limit_is_one() {
-        let slots = Slots::new(1);
-        slots.timed_out("a", LONG);
-        assert!(slots.acquire(&Queue::default(), "a").now_or_never().is_some());
-    }
-}
+mod tests;

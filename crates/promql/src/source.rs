@@ -6,6 +6,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use jiff::fmt::rfc2822;
 use prometheus_http_query::InstantQueryBuilder;
 use reqwest::Response;
 use reqwest::header::{ACCEPT_ENCODING, DATE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
+use tokio::sync::Semaphore;
 
 mod config;
 mod connection;
@@ -27,9 +29,15 @@ use config::Settings;
 use connection::{Connection, Connections};
 use unreachable::not_sent;
 
+use crate::budget::{Body, Budget};
+use crate::slots::Slots;
+
 /// The longest URL that is sent with GET. Longer queries use POST, because proxies reject request lines above 8 KiB
 /// (nginx's `large_client_header_buffers`). GET is preferred, because some gateways need a further permission for POST.
 const LONGEST_URL: usize = 7 << 10;
+
+/// The maximum number of concurrent range queries. Each reads up to a day of samples.
+const MAX_RANGE_QUERIES: usize = 2;
 
 /// The placeholder for the autoscaler's namespace in a header or parameter value. A multi-tenant source uses it to
 /// select the tenant.
@@ -55,8 +63,8 @@ pub struct SourceConfig {
     pub header_files: Vec<(String, PathBuf)>,
     /// The query parameters to send with every request, such as `nocache` or `namespace`.
     pub query_parameters: Vec<(String, String)>,
-    /// The maximum number of concurrent requests. Prometheus' own `--query.max-concurrency` is 20.
-    pub max_concurrent: usize,
+    /// The range of the limit on concurrent requests. Prometheus' own `--query.max-concurrency` is 20.
+    pub concurrency: RangeInclusive<u32>,
     /// The maximum size of a response body, after decompression.
     pub max_answer_bytes: usize,
     /// The timeout for establishing a connection.
@@ -88,7 +96,7 @@ impl SourceConfig {
             headers: Vec::new(),
             header_files: Vec::new(),
             query_parameters: Vec::new(),
-            max_concurrent: 20,
+            concurrency: 20..=512,
             max_answer_bytes: 4 << 20,
             connect_timeout: Duration::from_secs(3),
             query_timeout: Duration::from_secs(30),
@@ -106,7 +114,7 @@ impl fmt::Debug for SourceConfig {
             .debug_struct("SourceConfig")
             .field("headers", &names(&self.headers))
             .field("query_parameters", &names(&self.query_parameters))
-            .field("max_concurrent", &self.max_concurrent)
+            .field("concurrency", &self.concurrency)
             .field("max_answer_bytes", &self.max_answer_bytes)
             .finish_non_exhaustive()
     }
@@ -199,7 +207,7 @@ pub(crate) struct Raw {
     pub(crate) status: u16,
     /// The delay from the `Retry-After` header.
     pub(crate) retry_after: Option<Duration>,
-    pub(crate) body: Vec<u8>,
+    pub(crate) body: Body,
 }
 
 /// Sends the requests of a source in place of its own HTTP client, for example through the API server's service proxy.
@@ -214,22 +222,24 @@ pub(crate) struct Source {
     settings: Settings,
     connections: Connections,
     pub(crate) transport: Option<Arc<dyn Transport>>,
+    pub(crate) budget: Arc<Budget>,
+    pub(crate) slots: Slots,
+    /// A separate limit for range queries, so that they never delay an evaluation.
+    pub(crate) range_slots: Semaphore,
 }
 
 impl Source {
-    pub(crate) fn new(config: SourceConfig) -> Result<Self, SourceError> {
+    pub(crate) fn new(config: SourceConfig, budget: Arc<Budget>) -> Result<Self, SourceError> {
         let settings = Settings::new(config)?;
         let connections = Connections::open(&settings)?;
         Ok(Self {
+            slots: Slots::new(&settings.concurrency, settings.query_timeout),
+            range_slots: Semaphore::new(MAX_RANGE_QUERIES),
             settings,
             connections,
             transport: None,
+            budget,
         })
-    }
-
-    /// Returns the maximum number of concurrent requests.
-    pub(crate) fn max_concurrent(&self) -> usize {
-        self.settings.max_concurrent
     }
 
     /// Adds the setting that holds the URL to a failure that a wrong URL explains.
@@ -260,7 +270,7 @@ impl Source {
         }
         let sent = request.get_raw().await;
         let response = sent.map_err(|error| not_sent(error.source().and_then(|source| source.downcast_ref())))?;
-        self.body(response).await
+        self.body(&connection, response, namespace).await
     }
 
     /// Sends a query for the given time or range, without a timeout.
@@ -343,7 +353,9 @@ impl Source {
         if let Some(transport) = &self.transport {
             url.query_pairs_mut().extend_pairs(parameters).extend_pairs(configured);
             let target = format!("{}?{}", url.path(), url.query().unwrap_or_default());
-            let (status, body) = transport.get(target, headers).await?;
+            let (status, bytes) = transport.get(target, headers).await?;
+            let charge = self.budget.charge(&namespace.into());
+            let body = Body { bytes, charge };
             return Ok(Raw {
                 status,
                 retry_after: None,
@@ -356,7 +368,8 @@ impl Source {
             connection.client.inner().post(url).form(&parameters)
         };
         let sent = request.query(&configured).headers(headers).send().await;
-        self.body(sent.map_err(|error| not_sent(Some(&error)))?).await
+        self.body(connection, sent.map_err(|error| not_sent(Some(&error)))?, namespace)
+            .await
     }
 
     fn fits_a_url(&self, text: &str) -> bool {
@@ -373,28 +386,22 @@ impl Source {
         self.settings.headers(namespace).chain(credentials)
     }
 
-    /// Reads the body, and fails as soon as its decompressed size exceeds the limit.
-    async fn body(&self, mut response: Response) -> Result<Raw, Failure> {
+    /// Reads the body, and fails as soon as its decompressed size exceeds the limit or the budget.
+    async fn body(&self, connection: &Connection, mut response: Response, namespace: &str) -> Result<Raw, Failure> {
         let status = response.status().as_u16();
         let retry_after = retry_after(response.headers());
-        let failure = |class| Failure::of(class).with_status(status);
-        let mut body = Vec::new();
-        loop {
-            match response.chunk().await {
-                Ok(Some(chunk)) if body.len() + chunk.len() > self.settings.max_answer_bytes => {
-                    return Err(failure(FailureClass::AnswerTooLarge));
-                }
-                Ok(Some(chunk)) => body.extend_from_slice(&chunk),
-                Ok(None) => {
-                    return Ok(Raw {
-                        status,
-                        retry_after,
-                        body,
-                    });
-                }
-                Err(_) => return Err(failure(FailureClass::MalformedAnswer)),
-            }
+        let mut body = Body::new(self.budget.charge(&namespace.into()));
+        let malformed = |_| Failure::of(FailureClass::MalformedAnswer).with_status(status);
+        while let Some(chunk) = response.chunk().await.map_err(malformed)? {
+            let pushed = body.push(&chunk, self.settings.max_answer_bytes);
+            pushed.map_err(|failure| failure.with_status(status))?;
         }
+        connection.has_read(body.bytes.len());
+        Ok(Raw {
+            status,
+            retry_after,
+            body,
+        })
     }
 }
 

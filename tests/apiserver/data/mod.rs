@@ -3,6 +3,7 @@
 mod absent_pods;
 mod faults;
 mod field;
+mod limits;
 mod scrape_phase;
 mod series;
 mod source_load;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use autoscaler_testkit::exporter::{Exporter, Shape};
+use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
 use autoscaler_testkit::http::{answer, pooled_client};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
@@ -18,7 +19,7 @@ use serde_json::{Value, json};
 
 use crate::contender::Contender;
 use crate::pods::{self, PodNames};
-use crate::run::{Run, Workload};
+use crate::run::{LATENCY, Run, Workload};
 
 /// The target load per replica.
 pub(crate) const PER_REPLICA: u32 = 100;
@@ -60,6 +61,8 @@ impl Service {
 pub(crate) struct Cluster {
     pub(crate) plane: ControlPlane,
     pub(crate) prometheus: Prometheus,
+    /// The proxy that delays the queries of a remote run.
+    remote: Option<FaultProxy>,
     pub(crate) exporter: Arc<Exporter>,
     pub(crate) services: Vec<Service>,
     /// The contender's service account token.
@@ -95,8 +98,11 @@ impl Cluster {
             name: format!("service-{number}"),
         };
         let services: Vec<Service> = (0..run.size).map(service).collect();
+        let prometheus = Prometheus::start(prometheus_options(run, &services)).await?;
+        let remote = (run.workload == Workload::Remote).then(|| FaultProxy::start(prometheus.address()));
         let cluster = Self {
-            prometheus: Prometheus::start(prometheus_options(run, &services)).await?,
+            remote: remote.inspect(|proxy| proxy.inject(Fault::Slow(LATENCY))),
+            prometheus,
             exporter: Arc::default(),
             pod_names: Arc::default(),
             services,
@@ -119,6 +125,13 @@ impl Cluster {
         fs::create_dir_all(cluster.file(""))?;
         cluster.plane.write_kubeconfig(&cluster.kubeconfig(), &cluster.token)?;
         Ok(cluster)
+    }
+
+    /// Returns the URL at which the contender queries Prometheus.
+    pub(crate) fn source_url(&self) -> String {
+        self.remote
+            .as_ref()
+            .map_or_else(|| self.prometheus.url(), FaultProxy::url)
     }
 
     pub(crate) fn file(&self, name: &str) -> PathBuf {
@@ -153,7 +166,7 @@ impl Cluster {
         self.send(Method::POST, self.services.iter().map(deployment)).await?;
         let (pods, ready) = match self.run.workload {
             Workload::Cpu => return pods::wait_until_ready(self, 1).await,
-            Workload::Ready | Workload::Forecast => (10, 10),
+            Workload::Ready | Workload::Remote | Workload::Forecast => (10, 10),
             Workload::Asleep => (0, 0),
             Workload::Unready => {
                 pods::create_unschedulable(self).await?;
@@ -170,7 +183,7 @@ impl Cluster {
     }
 
     pub(crate) async fn create_autoscalers(&self) -> Result<()> {
-        let url = self.prometheus.url();
+        let url = self.source_url();
         let autoscalers = self.services.iter().map(|service| self.run.autoscaler(service, &url));
         self.send(Method::POST, autoscalers).await
     }

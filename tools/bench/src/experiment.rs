@@ -143,7 +143,7 @@ impl Experiment {
             // Replicas that are not Ready are reported after two minutes.
             Workload::Unready => sleep_until(decided + Duration::from_mins(2) + INTERVAL).await,
             // The second evaluation looks up the time of the scrapes, and the next scrape confirms it (R37).
-            Workload::Ready | Workload::Asleep => sleep_until(decided + 3 * INTERVAL).await,
+            Workload::Ready | Workload::Remote | Workload::Asleep => sleep_until(decided + 3 * INTERVAL).await,
             Workload::Cpu => sleep_until(decided + INTERVAL).await,
         }
         self.requests()?.wait_until_written().await

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
 use clap::ValueEnum;
@@ -17,12 +18,17 @@ const SMALL: u32 = 200;
 /// The number of autoscalers that must fit in the shipped memory limit, including during a relist.
 pub(crate) const LARGEST: u32 = 10_000;
 
+/// The latency of a managed Prometheus.
+pub(crate) const LATENCY: Duration = Duration::from_millis(200);
+
 /// The state of the Deployments, and what they are scaled on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Workload {
     /// Deployments without pods, which report all replicas as Ready. The load is a gauge.
     #[default]
     Ready,
+    /// Like `Ready`, but each response of the source takes [`LATENCY`] longer.
+    Remote,
     /// Deployments in one namespace, each with one pod that cannot be scheduled.
     Unready,
     /// Deployments that are scaled to zero.
@@ -43,7 +49,7 @@ pub(crate) struct Run {
 
 impl Run {
     /// The runs of `make bench`.
-    pub(crate) const ALL: [Self; 13] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::ready(Plain, 200),
         Self::ready(Hpa, 200),
         Self::ready(Keda, 200),
@@ -53,6 +59,8 @@ impl Run {
         Self::ready(Series, 5_000),
         Self::ready(Hpa, 5_000),
         Self::ready(HpaRaised, 5_000),
+        Self::new(Plain, 5_000, Workload::Remote),
+        Self::new(HpaRaised, 5_000, Workload::Remote),
         Self::new(Plain, 5_000, Workload::Unready),
         Self::new(Plain, 1_000, Workload::Cpu),
         Self::new(HpaRaised, 1_000, Workload::Cpu),
@@ -172,6 +180,7 @@ impl fmt::Display for Run {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let workload = match self.workload {
             Workload::Ready => "",
+            Workload::Remote => ", remote",
             Workload::Unready => ", no Ready pod",
             Workload::Asleep => ", from zero",
             Workload::Forecast => ", forecasts",

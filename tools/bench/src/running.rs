@@ -11,6 +11,7 @@ use autoscaler_testkit::process::{Process, ProcessSpec};
 
 use crate::cluster::{Cluster, OPERATOR, Service};
 use crate::contender::Contender;
+use crate::run::{LATENCY, Workload};
 
 /// The metrics adapter that a contender reads from.
 #[derive(Debug)]
@@ -29,12 +30,18 @@ impl Adapter {
             )));
         }
         let (exporter, pods) = (Arc::clone(&cluster.exporter), Arc::clone(&cluster.pod_names));
+        let is_remote = cluster.run.workload == Workload::Remote;
         let double = MetricsApi::start(&cluster.plane, move |asked| {
             if let Subject::Usage { selector } = &asked.subject {
                 return pods.usage(&exporter, &asked.namespace, selector);
             }
             let load = exporter.value(&Service::series(&asked.namespace, &asked.metric));
-            Answer::value(format!("{:.0}", load.unwrap_or_default()))
+            let answer = Answer::value(format!("{:.0}", load.unwrap_or_default()));
+            if is_remote {
+                Answer::Delayed(LATENCY, Box::new(answer))
+            } else {
+                answer
+            }
         });
         Ok(Self::Simulated(double.await?))
     }
@@ -70,7 +77,7 @@ pub(crate) fn hpa_controller(cluster: &Cluster) -> Result<Process> {
 pub(crate) fn operator(cluster: &Cluster, program: &Path, identity: &str) -> Result<Operator> {
     let spec = ProcessSpec::new(identity, program, cluster.file(&format!("{identity}.log")))
         .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()))
-        .args(["--prometheus-url", &cluster.prometheus.url()])
+        .args(["--prometheus-url", &cluster.source_url()])
         .env("EXPORT_VALUES", "true")
         .args(["--lease-namespace", OPERATOR, "--identity", identity]);
     Ok(Operator::spawn(spec.env("TOKIO_WORKER_THREADS", "1"))?)

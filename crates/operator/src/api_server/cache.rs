@@ -150,10 +150,10 @@ impl<V: Clone> Cache<V> {
         self.write().remove(namespace, name);
     }
 
-    /// Returns all values in `namespace` that match the predicate.
-    pub(crate) fn select(&self, namespace: &str, fits: impl Fn(&V) -> bool) -> Vec<V> {
+    /// Returns all values in `namespace` that have the index key and match the predicate.
+    pub(crate) fn select(&self, namespace: &str, key: u64, fits: impl Fn(&V) -> bool) -> Vec<V> {
         let objects = self.read();
-        let values = objects.in_namespace(namespace).into_iter().flat_map(HashMap::values);
+        let values = objects.with_key(namespace, key).map(|(_, value)| value);
         values.filter(|value| fits(value)).cloned().collect()
     }
 

@@ -90,12 +90,13 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
     } else {
         Profiles::watch(&client, &guard, &clock, watches)
     };
+    let metrics_api = MetricsApi::new(&client, &guard, &sources.budget, &args);
     Context {
         settings: Arc::new(settings(&args)),
         sources,
         throttle: Arc::default(),
         phases: ScrapePhases::new(clock.clone(), watches.clone()),
-        metrics_api: Arc::new(MetricsApi::new(client.clone(), &guard)),
+        metrics_api: Arc::new(metrics_api),
         targets: Arc::new(targets),
         pods: Arc::new(pods),
         conflicts,

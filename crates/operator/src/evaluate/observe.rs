@@ -167,6 +167,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     }
     Ok(Box::new(Seen {
         pods,
+        combined_selector: watch.as_ref().and_then(TargetPods::combined_selector),
         rollout,
         rollouts_since: memory.rollouts_since,
         clock_skew: clock_skew(context, &spec),

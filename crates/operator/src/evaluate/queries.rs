@@ -45,6 +45,7 @@ impl Source for Queries<'_> {
         let scope = Scope {
             namespace: &self.seen.namespace,
             selector: self.seen.target.selector.as_deref(),
+            combined_selector: self.seen.combined_selector.as_deref(),
             pods: self.seen.known_pods(),
         };
         let when = When {

@@ -1,5 +1,7 @@
 //! What the operator has observed at the start of an evaluation.
 
+use std::sync::Arc;
+
 use autoscaler_api::{Mode, ScaleTargetRef};
 use autoscaler_core::history::ReadinessLoss;
 use autoscaler_core::{Observation, Rollout, Standing, Startup};
@@ -20,6 +22,8 @@ pub(crate) struct Seen {
     /// The pods whose metrics count, if a metric needs them. Never write to these pods, because they might not belong
     /// to the target (R10).
     pub pods: Result<Option<Vec<TargetPod>>, PodsError>,
+    /// A selector that covers these pods and those of other targets, so that all can share a request.
+    pub combined_selector: Option<Arc<str>>,
     /// The replicas that turned unready.
     pub readiness_loss: ReadinessLoss,
     /// The target's rollout, with its deadline.

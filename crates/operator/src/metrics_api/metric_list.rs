@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use autoscaler_core::{Failure, FailureClass, Quantity};
+use autoscaler_promql::budget::{Body, Charge};
 use jiff::{SignedDuration, Timestamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
@@ -10,6 +11,9 @@ use tokio::time::Instant;
 
 /// The length of the measurement window that is assumed if a sample does not specify one, as in the HPA.
 const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
+
+/// The memory of a parsed item or container, in bytes.
+const ITEM_SIZE: usize = 400;
 
 /// A parsed response of a metrics API: a list of samples, or a discovery document.
 #[derive(Debug)]
@@ -21,6 +25,7 @@ pub(super) struct MetricList {
     by_name: BTreeMap<String, usize>,
     /// The versions that the API serves. Set only in a discovery response.
     versions: Vec<Version>,
+    pub(super) charge: Charge,
 }
 
 #[derive(Debug, Deserialize)]
@@ -70,16 +75,18 @@ struct Named {
 #[derive(Debug, Deserialize)]
 struct Usage {
     name: String,
-    #[serde(default)]
-    usage: BTreeMap<String, String>,
+    #[serde(default, deserialize_with = "pairs")]
+    usage: Box<[(String, String)]>,
 }
 
 impl MetricList {
-    pub(super) fn parse(text: &str) -> Result<Self, Failure> {
-        let List { items, versions, .. } = serde_json::from_str(text).map_err(|_| {
+    pub(super) fn parse(Body { bytes, mut charge }: Body) -> Result<Self, Failure> {
+        let List { items, versions, .. } = serde_json::from_slice(&bytes).map_err(|_| {
             Failure::of(FailureClass::MalformedAnswer).because("the response is not in the format of a metrics API")
         })?;
         let items = items.unwrap_or_default();
+        let containers = items.iter().flat_map(|item| item.containers.iter().flatten());
+        charge.resize(ITEM_SIZE * (1 + items.len() + containers.count()))?;
         let by_name = items
             .iter()
             .enumerate()
@@ -89,6 +96,7 @@ impl MetricList {
             by_name: by_name.collect(),
             items,
             versions,
+            charge,
         })
     }
 
@@ -133,10 +141,16 @@ impl Item {
     pub(super) fn usage(&self, container: &str, resource: &str) -> Option<Quantity> {
         const MILLI: i128 = 1_000_000;
         let container = self.containers.iter().flatten().find(|found| found.name == container)?;
-        let amount: Quantity = container.usage.get(resource)?.parse().ok()?;
+        let (_, amount) = container.usage.iter().find(|(name, _)| name == resource)?;
+        let amount: Quantity = amount.parse().ok()?;
         let thousandths = -(-amount.nanos()).div_euclid(MILLI);
         Some(Quantity::from_nanos(thousandths * MILLI))
     }
+}
+
+/// Deserializes a map as a list, which takes a fifth of the memory.
+fn pairs<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<[(String, String)]>, D::Error> {
+    Ok(BTreeMap::deserialize(deserializer)?.into_iter().collect())
 }
 
 /// Deserializes a JSON string or number as a string.

@@ -5,6 +5,7 @@ mod requests;
 use autoscaler_api::Metric;
 use autoscaler_core::Evidence;
 use autoscaler_evaluation::spec::Resource;
+use autoscaler_promql::budget::Body;
 use rstest::rstest;
 use serde_json::{Value, json};
 
@@ -31,10 +32,16 @@ fn used(pod: &str, at: &str, amounts: &[&str]) -> Value {
     json!({"metadata": {"name": pod}, "timestamp": at, "window": "15.2s", "containers": containers})
 }
 
+fn parse(response: &Value) -> Result<MetricList, Failure> {
+    let bytes = response.to_string().into_bytes();
+    let charge = Budget::unlimited().charge(&"shop".into());
+    MetricList::parse(Body { bytes, charge })
+}
+
 fn read(source: Value, items: &Value) -> Reading {
     let metric: Metric = serde_json::from_value(source).unwrap();
     let metric = ApiMetric::from(metric.hpa_sources().next().unwrap());
-    let list = MetricList::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap();
+    let list = parse(&json!({"kind": "List", "items": items})).unwrap();
     let pods = ["a", "b"].map(|name| pod(name, ["1", "1"], ""));
     let (reading, _) = reading::read(&metric, &list, &pods, metric.max_sample_age(), NOW.parse().unwrap());
     reading
@@ -131,8 +138,5 @@ fn r26_missing_request_or_container_fails_and_names_the_pod() {
 
 #[test]
 fn unrelated_json_is_not_parsed_as_an_empty_list() {
-    assert_eq!(
-        MetricList::parse("{}").unwrap_err().class,
-        FailureClass::MalformedAnswer
-    );
+    assert_eq!(parse(&json!({})).unwrap_err().class, FailureClass::MalformedAnswer);
 }

@@ -1,5 +1,5 @@
-//! Finds the pods of targets that have per-pod metrics (R10) or `spec.busyPods`. Each namespace has one pod watch, which
-//! runs only while such a target exists there. It caches only the pods that match those targets' selectors.
+//! Finds the pods of targets that have per-pod metrics (R10) or `spec.busyPods`. Targets in a namespace share a pod
+//! watch if their selectors use the same labels. It runs only while such a target exists, and caches only their pods.
 //!
 //! The pods of two workloads can have the same labels, so the operator follows the owner references of each selected
 //! pod ([`Ownership`]). If the target is a custom resource and an owner cannot be read, the operator trusts the
@@ -11,6 +11,7 @@ mod candidates;
 mod namespace;
 mod owner;
 mod requests;
+mod selectors;
 mod watch;
 
 use std::collections::HashMap;
@@ -31,6 +32,7 @@ pub(crate) use self::candidates::OwnedPod;
 use self::namespace::{Namespace, Subscriber};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::requests::Container;
+use self::selectors::PodSelector;
 use super::scale_target::Shape;
 use crate::api_server::cache::WatchFailure;
 use crate::api_server::guard::{ApiGuard, CallError, truncated};
@@ -87,13 +89,15 @@ fn matching(pods: usize) -> String {
     }
 }
 
-/// The pod watches of one leadership term, by namespace.
+type WatchKey = (String, Vec<String>);
+
+/// The pod watches of one leadership term, by namespace and label names.
 pub(crate) struct Pods {
     client: Client,
     guard: ApiGuard,
     clock: Clock,
     end: CancellationToken,
-    namespaces: Mutex<HashMap<String, Weak<Namespace>>>,
+    namespaces: Mutex<HashMap<WatchKey, Weak<Namespace>>>,
 }
 
 impl fmt::Debug for Pods {
@@ -114,7 +118,7 @@ impl Pods {
         }
     }
 
-    /// Starts tracking the pods of a target. All targets in a namespace share one watch.
+    /// Starts tracking the pods of a target.
     pub(crate) fn track_target(
         &self,
         namespace: &str,
@@ -126,8 +130,9 @@ impl Pods {
             selector: truncated(selector),
             error,
         })?;
+        let selector = PodSelector::new(selector, parsed);
         Ok(TargetPods {
-            subscriber: self.namespace(namespace).subscribe(selector, parsed),
+            subscriber: self.namespace(namespace, selector.names()).subscribe(selector),
             target: uid.to_owned(),
             group: reference.group_version().0.to_owned(),
             kind: reference.kind.clone(),
@@ -201,15 +206,16 @@ impl Pods {
         Ok(())
     }
 
-    /// Returns the shared watch state of a namespace, and creates it if no other target uses it.
-    fn namespace(&self, name: &str) -> Arc<Namespace> {
+    /// Returns the shared watch state for these labels in a namespace, and creates it if no other target uses it.
+    fn namespace(&self, name: &str, labels: Vec<String>) -> Arc<Namespace> {
+        let key = (name.to_owned(), labels);
         let mut namespaces = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(namespace) = namespaces.get(name).and_then(Weak::upgrade) {
+        if let Some(namespace) = namespaces.get(&key).and_then(Weak::upgrade) {
             return namespace;
         }
         namespaces.retain(|_, namespace| namespace.strong_count() > 0);
         let namespace = Arc::new(Namespace::new(name, self.client.clone(), self.end.clone()));
-        namespaces.insert(name.to_owned(), Arc::downgrade(&namespace));
+        namespaces.insert(key, Arc::downgrade(&namespace));
         namespace
     }
 
@@ -285,6 +291,11 @@ impl TargetPods {
     /// target may have adopted the old target's pods.
     pub(crate) fn is_for(&self, uid: &str, selector: &str) -> bool {
         self.target == uid && self.subscriber.selector() == selector
+    }
+
+    /// Returns a selector that covers the pods of this target and of those that share its watch.
+    pub(crate) fn combined_selector(&self) -> Option<Arc<str>> {
+        self.subscriber.combined_selector()
     }
 
     fn ownership(&self, cached: &CachedPod) -> Ownership {

@@ -2,8 +2,8 @@
 //! result share these probes (R30).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use autoscaler_core::{Evidence, Failure, FailureClass, Measured, Reading, Replicas};
 use futures::future::try_join;
@@ -14,6 +14,7 @@ use super::facts::{Current, PodSeries, Range, ScrapeTarget, Scrapes, WithoutRate
 use super::jobs::{current_jobs_text, job_names, other_jobs_text};
 use super::probe::{Jobs, Namesakes, OwnPods, Probe, Row, Rows, per_pod_matchers, short_list_matcher};
 use super::{HISTORY, KnownPods, ProbeContext, Store, Supplier};
+use crate::budget::Charge;
 use crate::observer::RequestKind;
 use crate::plan::{Correction, Leaf, PlannedQuery, offset_text};
 use crate::prometheus::Prometheus;
@@ -36,6 +37,8 @@ pub(super) struct Probes<'a> {
     own_series: Option<OwnSeries<'a>>,
     deadline: Instant,
     is_warned: AtomicBool,
+    /// The memory of the responses. It stands for the facts that the checks keep from them, too.
+    charge: Mutex<Charge>,
 }
 
 /// The series of one selector that concern the target.
@@ -65,6 +68,7 @@ impl<'a> Probes<'a> {
             own_series,
             deadline,
             is_warned: AtomicBool::new(false),
+            charge: Mutex::new(prometheus.charge()),
         }
     }
 
@@ -123,7 +127,7 @@ impl<'a> Probes<'a> {
         let shared = text_of(self.probe(scope))?;
         let pending = self.prometheus.fetch_shared(kind, self.query, &shared, self.deadline);
         match pending.await {
-            Ok(response) => Ok(self.noting_warnings(Arc::new(response.picked_with(group, &Probe::ungrouped_rows())))),
+            Ok(response) => self.keep(Arc::new(response.picked_with(group, &Probe::ungrouped_rows()))),
             // A shared probe has several results for each series, so its response can exceed the size limit. Then probe
             // only this autoscaler's series.
             Err(failure) if failure.class == FailureClass::AnswerTooLarge => {
@@ -275,7 +279,14 @@ impl<'a> Probes<'a> {
     }
 
     async fn send(&self, kind: RequestKind, text: &Arc<str>) -> Result<Arc<Answer>, Failure> {
-        Ok(self.noting_warnings(self.prometheus.fetch(kind, text, self.deadline).await?))
+        self.keep(self.prometheus.fetch(kind, text, self.deadline).await?)
+    }
+
+    /// Charges a response to the budget until the checks end.
+    fn keep(&self, response: Arc<Answer>) -> Result<Arc<Answer>, Failure> {
+        let mut charge = self.charge.lock().unwrap_or_else(PoisonError::into_inner);
+        charge.add(response.size())?;
+        Ok(self.noting_warnings(response))
     }
 
     fn noting_warnings(&self, response: Arc<Answer>) -> Arc<Answer> {

@@ -44,7 +44,7 @@ impl Prometheus {
         let steps = usize::try_from(end.duration_since(start).as_mins() + 1).unwrap_or_default();
         let mut pieces = Pieces::new(steps, STEP_SECONDS);
         let mut history = Vec::new();
-        let _first = self.queue.first_for_ranges().await;
+        let _first = self.history_turn.lock().await;
         let mut slot = None;
         while let Some(piece) = pieces.current() {
             self.wait_for_range_slot(&mut slot).await;
@@ -77,7 +77,8 @@ impl Prometheus {
                 *slot = None;
                 sleep_until(until).await;
             } else if slot.is_none() {
-                let permit = self.requests.slots.acquire_for_range().await;
+                let permit = self.requests.source.range_slots.acquire().await;
+                let permit = permit.expect("the semaphore is never closed");
                 *slot = Some((permit, Instant::now() + TURN));
             } else {
                 return;
@@ -91,7 +92,7 @@ impl Prometheus {
         let period = (start, end, STEP_SECONDS);
         let request = requests
             .source
-            .send_range(query.text(), &requests.namespace, period, TIMEOUT);
+            .send_range(query.text(), &self.namespace, period, TIMEOUT);
         let raw = timeout(TIMEOUT, request).await;
         let raw = raw.unwrap_or(Err(Failure::of(FailureClass::Timeout)));
         let result = raw.map_err(Refusal::from).and_then(|raw| archive::parse(&raw));

@@ -1,14 +1,14 @@
 //! Sends queries that many autoscalers share. Each autoscaler selects its own series from the one result (R30).
 //!
 //! The autoscalers evaluate at the same time, but thousands of evaluations take seconds. So these responses are cached
-//! for longer than others. Large responses and failures are cached too.
+//! for longer than others. Failures are cached too, and so are large responses while there is room.
 
 use std::sync::Arc;
 
 use autoscaler_core::Failure;
 use tokio::time::Instant;
 
-use super::Prometheus;
+use super::{Prometheus, has_room};
 use crate::observer::RequestKind;
 use crate::plan::PlannedQuery;
 use crate::response::Indexed;
@@ -37,7 +37,7 @@ impl Prometheus {
         };
         let pending = self
             .picked_responses
-            .ask(text, sharing, |_| true, self.request(kind, text, Size::Large));
+            .ask(text, sharing, has_room, self.request(kind, text, Size::Large));
         self.wait(kind, pending, deadline).await
     }
 }

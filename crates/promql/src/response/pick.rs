@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash, Hasher, RandomState};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use autoscaler_core::{Failure, FailureClass};
 
 use super::{Answer, Series, Value};
+use crate::budget::Charge;
 use crate::quoting::{label, quoted};
 
 /// The label values that select a series from a result. As in PromQL, an empty value matches an absent label.
@@ -27,6 +28,8 @@ impl Pick {
 pub(crate) struct Indexed {
     pub(crate) whole: Arc<Answer>,
     indexes: Mutex<Vec<Arc<Index>>>,
+    /// The memory of the response and its indexes.
+    charge: Mutex<Charge>,
 }
 
 #[derive(Debug)]
@@ -40,11 +43,16 @@ struct Index {
 }
 
 impl Indexed {
-    pub(crate) fn new(response: Answer) -> Self {
+    pub(crate) fn new(response: Answer, charge: Charge) -> Self {
         Self {
             whole: Arc::new(response),
             indexes: Mutex::default(),
+            charge: Mutex::new(charge),
         }
+    }
+
+    pub(crate) fn charge(&self) -> MutexGuard<'_, Charge> {
+        self.charge.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the response with only the series that match `pick`. If none does, the case of the values is ignored,
@@ -126,7 +134,9 @@ impl Indexed {
             order,
             unknown,
         });
-        indexes.push(Arc::clone(&index));
+        if self.charge().add(size_of_val(&*index.order)).is_ok() {
+            indexes.push(Arc::clone(&index));
+        }
         index
     }
 }
@@ -148,10 +158,12 @@ mod tests {
 
     use super::super::parse;
     use super::*;
+    use crate::budget::Budget;
 
     fn response(kind: &str, result: &serde_json::Value) -> Indexed {
         let body = json!({"status": "success", "data": {"resultType": kind, "result": result}});
-        Indexed::new(parse(200, body.to_string().as_bytes()).unwrap())
+        let charge = Budget::unlimited().charge(&"shop".into());
+        Indexed::new(parse(200, body.to_string().as_bytes()).unwrap(), charge)
     }
 
     fn services() -> Indexed {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -32,7 +33,7 @@ pub(super) struct Settings {
     pub(super) header_files: Vec<(HeaderName, PathBuf)>,
     pub(super) query_parameters: Vec<(&'static str, String)>,
     pub(super) has_tenants: bool,
-    pub(super) max_concurrent: usize,
+    pub(super) concurrency: RangeInclusive<u32>,
     pub(super) max_answer_bytes: usize,
     pub(super) connect_timeout: Duration,
     pub(super) query_timeout: Duration,
@@ -59,7 +60,7 @@ impl Settings {
             headers,
             header_files,
             query_parameters,
-            max_concurrent,
+            concurrency,
             max_answer_bytes,
             connect_timeout,
             query_timeout,
@@ -96,7 +97,7 @@ impl Settings {
             bearer_token_file,
             certificate_authority_file,
             client_certificate,
-            max_concurrent: max_concurrent.max(1),
+            concurrency,
             max_answer_bytes,
             connect_timeout,
             query_timeout,

@@ -1,6 +1,9 @@
-//! The HTTP client and credentials of a source. They are rebuilt when a credential file changes.
+//! The HTTP client and credentials of a source. They are rebuilt when a credential file changes, and after many
+//! large responses.
 
+use std::ops::Range;
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -18,6 +21,10 @@ use crate::user_input;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// The TCP keep-alive time, which detects a dead peer even on an idle connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(30);
+/// The sizes of a connection's read buffer that matter. hyper grows it to fit a response, and never shrinks it.
+const READ_BUFFER: Range<usize> = (64 << 10)..(400 << 10);
+/// The growth of the read buffers at which the connections are replaced. Otherwise 512 of them could keep 200 MiB.
+const MAX_BUFFER_GROWTH: usize = 32 << 20;
 
 /// An HTTP client with one version of the credentials.
 pub(super) struct Connection {
@@ -25,6 +32,8 @@ pub(super) struct Connection {
     pub(super) credentials: Vec<(HeaderName, HeaderValue)>,
     /// The versions of the files that this connection was built from, in the order of [`Settings::files`].
     stamps: Vec<Option<Stamp>>,
+    /// The most by which responses can have grown the read buffers, in bytes.
+    buffer_growth: AtomicUsize,
 }
 
 /// The holder of the current connection, which replaces it when a credential file changes.
@@ -53,7 +62,8 @@ impl Connections {
     pub(super) fn current(&self, settings: &Settings) -> Arc<Connection> {
         let stamps = stamps(settings);
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.current.stamps == stamps || state.failed.as_ref() == Some(&stamps) {
+        let has_room = state.current.buffer_growth.load(Ordering::Relaxed) < MAX_BUFFER_GROWTH;
+        if state.current.stamps == stamps && has_room || state.failed.as_ref() == Some(&stamps) {
             return Arc::clone(&state.current);
         }
         match Connection::open(settings) {
@@ -94,7 +104,14 @@ impl Connection {
             client,
             credentials: token.chain(headers).collect::<Result<_, SourceError>>()?,
             stamps,
+            buffer_growth: AtomicUsize::new(0),
         })
+    }
+
+    /// Records that a response of this size was read.
+    pub(super) fn has_read(&self, bytes: usize) {
+        let growth = bytes.min(READ_BUFFER.end).saturating_sub(READ_BUFFER.start);
+        self.buffer_growth.fetch_add(growth, Ordering::Relaxed);
     }
 }
 
@@ -132,7 +149,7 @@ fn client_with_cas(
         .redirect(redirect::Policy::none())
         .connect_timeout(settings.connect_timeout)
         .pool_idle_timeout(IDLE_TIMEOUT)
-        .pool_max_idle_per_host(settings.max_concurrent)
+        .pool_max_idle_per_host(*settings.concurrency.end() as usize)
         .tcp_keepalive(KEEP_ALIVE);
     if !settings.uses_proxy_variables {
         client = client.no_proxy();

@@ -61,7 +61,7 @@ async fn r33_all_tenants_of_a_source_share_two_range_queries_which_delay_no_othe
     .await;
     let source = Arc::new(client(SourceConfig {
         headers: vec![("X-Scope-OrgID".into(), "{namespace}".into())],
-        max_concurrent: 1,
+        concurrency: 1..=1,
         ..SourceConfig::new(server.url())
     }));
     let mut tasks = tokio::task::JoinSet::new();

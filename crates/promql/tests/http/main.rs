@@ -13,6 +13,7 @@ use tokio::time::Instant;
 mod fake;
 mod forecast_history;
 mod historical;
+mod memory;
 mod probing;
 mod requests;
 mod responses;

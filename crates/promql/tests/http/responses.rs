@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_core::{FailureClass, Reading};
+use autoscaler_promql::budget::Budget;
 use autoscaler_promql::{Outcome, Pick, Prometheus, RequestKind, SourceConfig};
 use axum::body::{Body, Bytes};
 use axum::response::Response;
@@ -104,7 +105,12 @@ async fn size_limit_applies_to_the_decompressed_response() {
 async fn source_that_does_not_respond_gives_a_timeout() {
     let recorder = Arc::new(Recorder::default());
     let server = Fake::start(|_| std::future::pending()).await;
-    let prometheus = Prometheus::observed(SourceConfig::new(server.url()), Arc::clone(&recorder) as _).unwrap();
+    let prometheus = Prometheus::observed(
+        SourceConfig::new(server.url()),
+        Arc::clone(&recorder) as _,
+        Budget::unlimited(),
+    )
+    .unwrap();
     assert_eq!(
         prometheus.read(&query("m"), short_deadline()).await,
         failed(FailureClass::Timeout, None)

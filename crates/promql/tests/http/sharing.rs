@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_core::{FailureClass, Reading};
+use autoscaler_promql::budget::Budget;
 use autoscaler_promql::{Outcome, Prometheus, RequestKind, SourceConfig};
 use futures::future::join_all;
 use tokio::sync::Semaphore;
@@ -41,10 +42,11 @@ impl Queue {
         let (gate, recorder) = (Arc::new(Semaphore::new(0)), Arc::new(Recorder::default()));
         let server = gated(&gate).await;
         let config = SourceConfig {
-            max_concurrent: 1,
+            concurrency: 1..=1,
             ..SourceConfig::new(server.url())
         };
-        let prometheus = Arc::new(Prometheus::observed(config, Arc::clone(&recorder) as _).unwrap());
+        let prometheus =
+            Arc::new(Prometheus::observed(config, Arc::clone(&recorder) as _, Budget::unlimited()).unwrap());
         let first = read_as_a_task(&prometheus, "first");
         until("the first request has arrived", || server.seen().len() == 1).await;
         Self {
@@ -111,7 +113,7 @@ async fn request_over_the_concurrency_limit_waits_and_times_out_at_its_deadline(
     let gate = Arc::new(Semaphore::new(0));
     let server = gated(&gate).await;
     let prometheus = Arc::new(client(SourceConfig {
-        max_concurrent: 2,
+        concurrency: 2..=2,
         ..SourceConfig::new(server.url())
     }));
     let readers: Vec<_> = (0..2)
@@ -121,9 +123,10 @@ async fn request_over_the_concurrency_limit_waits_and_times_out_at_its_deadline(
         })
         .collect();
     until("two requests have arrived", || server.seen().len() == 2).await;
-    assert_eq!(
-        prometheus.read(&query("third"), short_deadline()).await,
-        failed(FailureClass::Timeout, None)
+    let third = prometheus.read(&query("third"), short_deadline()).await;
+    assert!(
+        matches!(&third, Reading::Failed(failure) if failure.class == FailureClass::Timeout && failure.detail.is_some()),
+        "{third:?}"
     );
     assert_eq!(server.seen().len(), 2);
     gate.add_permits(3);
@@ -144,7 +147,7 @@ async fn hanging_queries_get_only_half_of_the_concurrency_permits_after_a_timeou
     })
     .await;
     let prometheus = Arc::new(client(SourceConfig {
-        max_concurrent: 4,
+        concurrency: 4..=4,
         ..SourceConfig::new(server.url())
     }));
     let hang = |deadline: Instant| {
@@ -176,7 +179,7 @@ async fn hanging_source_does_not_delay_other_sources() {
     let hanging = Fake::start(|_| std::future::pending()).await;
     let healthy = Fake::responding(200, number("42")).await;
     let stuck = Arc::new(client(SourceConfig {
-        max_concurrent: 2,
+        concurrency: 2..=2,
         ..SourceConfig::new(hanging.url())
     }));
     let waiting: Vec<_> = (0..10)

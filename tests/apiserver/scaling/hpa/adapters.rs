@@ -47,17 +47,26 @@ async fn r26_a_pods_metric_is_requested_with_the_selector_of_the_target() {
 #[rstest]
 #[case::fails(Answer::Failure(StatusCode::INTERNAL_SERVER_ERROR))]
 #[case::is_empty(Answer::Usage(Vec::new()))]
-#[case::has_only_other_pods(Answer::Usage(pod_usage("db", 1, &["app"], ["1", "1Mi"])))]
+#[case::has_only_other_pods(Answer::Usage(pod_usage("other", 1, &["app"], ["1", "1Mi"])))]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r26_cpu_is_requested_by_selector_if_the_namespace_wide_response_is_unusable(#[case] all: Answer) {
+async fn r26_cpu_is_requested_by_selector_if_the_shared_response_is_unusable(#[case] all: Answer) {
     let env = TestEnv::with_metrics_apis("large").await;
     env.serve(move |asked| match &asked.subject {
         Subject::Usage { selector } if selector == "app=web" => {
             Answer::Usage(pod_usage("web", 2, &["app"], ["1", "1Mi"]))
         }
-        _ => all.clone(),
+        Subject::Usage { selector } if selector == "app=db" => {
+            Answer::Usage(pod_usage("db", 1, &["app"], ["1", "1Mi"]))
+        }
+        Subject::Usage { selector } => {
+            assert_eq!(selector, "app in (db,web)");
+            all.clone()
+        }
+        _ => Answer::Failure(StatusCode::NOT_FOUND),
     });
+    env.create_set_with_requests("db", 1, &["app"]).await;
+    env.create(&env.beta("StatefulSet", "db", cpu())).await;
     scales_to_four(&env, &[], cpu()).await;
 }
 

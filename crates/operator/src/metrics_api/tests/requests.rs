@@ -3,6 +3,7 @@
 
 use std::convert::Infallible;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::body::Body;
 use tower::service_fn;
@@ -36,7 +37,7 @@ impl Reader {
                 Ok::<_, Infallible>(response.body(Body::from(body.to_string())).unwrap())
             }
         });
-        let api = MetricsApi::new(Client::new(service, "default"), &ScriptedServer::clock_and_guard().1);
+        let api = metrics_api(&Client::new(service, "default"), &Budget::unlimited());
         Self { api, began, sent }
     }
 
@@ -47,6 +48,7 @@ impl Reader {
         let scope = Scope {
             namespace: "shop",
             selector: Some("app=web"),
+            combined_selector: Some(""),
             pods: &[pod("a", ["1", "1"], "")],
         };
         let when = When {
@@ -61,6 +63,11 @@ impl Reader {
     fn sent(&self) -> Vec<String> {
         self.sent.lock().unwrap().clone()
     }
+}
+
+fn metrics_api(client: &Client, budget: &Arc<Budget>) -> MetricsApi {
+    let args = Args::from_flags(["operator"]).unwrap();
+    MetricsApi::new(client, &ScriptedServer::clock_and_guard().1, budget, &args)
 }
 
 fn now(began: Instant) -> Timestamp {
@@ -144,6 +151,33 @@ async fn r26_resource_metrics_are_read_from_v1_if_v1beta1_is_not_served() {
         let response = http::Response::builder().status(status);
         Ok::<_, Infallible>(response.body(Body::from(body.to_string())).unwrap())
     });
-    reader.api = MetricsApi::new(Client::new(service, "default"), &ScriptedServer::clock_and_guard().1);
+    reader.api = metrics_api(&Client::new(service, "default"), &Budget::unlimited());
     assert_eq!(reader.read(180, 10).await, fresh("3"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn r46_endless_response_is_dropped_at_its_limit_and_the_target_requests_only_its_own_pods() {
+    const CHUNK: usize = 64 << 10;
+    let (mut reader, budget) = (Reader::new(|_| (0, 500)), Budget::new(96 << 20));
+    let most = Arc::new(AtomicUsize::new(0));
+    let (observed, peak) = (budget.clone(), most.clone());
+    let service = service_fn(move |request: http::Request<kube::client::Body>| {
+        let (observed, peak) = (observed.clone(), peak.clone());
+        let endless = futures::stream::repeat_with(move || {
+            peak.fetch_max(observed.used(), Ordering::Relaxed);
+            Ok::<_, Infallible>(vec![b' '; CHUNK])
+        });
+        let own = json!({"kind": "List", "items": [used("a", NOW, &["1", "2"])]}).to_string();
+        let body = request
+            .uri()
+            .query()
+            .map_or_else(|| Body::from_stream(endless), |_| own.into());
+        std::future::ready(Ok::<_, Infallible>(http::Response::new(body)))
+    });
+    reader.api = metrics_api(&Client::new(service, "default"), &budget);
+    assert_eq!(reader.read(180, 10).await, fresh("3"));
+    assert_eq!(most.load(Ordering::Relaxed), 8 << 20);
+    assert!((1..CHUNK).contains(&budget.used()), "only the small response is cached");
+    drop(reader);
+    assert_eq!(budget.used(), 0);
 }

@@ -1,4 +1,5 @@
-//! Shares one pod watch among all targets in a namespace. The watch caches only pods that match their selectors.
+//! Shares one pod watch among the targets in a namespace whose selectors require values of the same labels. The watch
+//! caches only pods that match their selectors.
 //!
 //! A watch has a fixed set of selectors, so a new selector needs a new watch and a new list request. New selectors are
 //! batched: new targets wait until the previous watch has completed its list, and then one watch starts for all
@@ -6,7 +7,7 @@
 //! until the new one is ready.
 //!
 //! A watch with selectors that are no longer used is replaced in the same way. That is less urgent, because such a
-//! watch only wastes memory. A namespace has at most two watches, and both stop when its last target is gone.
+//! watch only wastes memory. These targets have at most two watches, and both stop when the last target is gone.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -14,13 +15,13 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use kube::Client;
-use kube::core::Selector;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::PodsError;
 use super::cached_pod::CachedPod;
-use super::watch::{PodWatch, Selectors};
+use super::selectors::{PodSelector, Selectors};
+use super::watch::PodWatch;
 
 /// How long an evaluation waits for the initial list of pods before it continues without pods.
 const INITIAL_LIST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,7 +32,7 @@ const BATCH_WINDOW: Duration = Duration::from_secs(2);
 /// The interval at which the watch is checked for selectors that are no longer used.
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(1);
 
-/// The pod watches of one namespace, and the selectors that its targets use.
+/// The pod watches for one set of label names in a namespace, and the selectors that use these labels.
 pub(super) struct Namespace {
     name: String,
     client: Client,
@@ -46,22 +47,16 @@ struct State {
     /// The watch that replaces `current` as soon as it has completed its initial list.
     next: Option<Arc<PodWatch>>,
     /// The selectors in use, keyed by their text.
-    subscriptions: HashMap<String, Weak<Subscription>>,
+    subscriptions: HashMap<String, Weak<PodSelector>>,
     reviewed: Instant,
-}
-
-/// A selector in use, shared by all targets that have the same selector text.
-#[derive(Debug)]
-struct Subscription {
-    text: String,
-    selector: Selector,
 }
 
 /// One target's handle to the pods that match its selector.
 #[derive(Debug)]
 pub(super) struct Subscriber {
     namespace: Arc<Namespace>,
-    subscription: Arc<Subscription>,
+    /// The selector, shared by all targets that have the same text.
+    subscription: Arc<PodSelector>,
 }
 
 /// The next step of a target that wants to read its pods.
@@ -97,12 +92,11 @@ impl Namespace {
     }
 
     /// Registers a target's selector, and returns its handle.
-    pub(super) fn subscribe(self: Arc<Self>, text: &str, selector: Selector) -> Subscriber {
+    pub(super) fn subscribe(self: Arc<Self>, selector: PodSelector) -> Subscriber {
         let subscription = self.edit(|state| {
-            let same = state.subscriptions.get(text).and_then(Weak::upgrade);
+            let same = state.subscriptions.get(&selector.text).and_then(Weak::upgrade);
             same.unwrap_or_else(|| {
-                let text = text.to_owned();
-                let subscription = Arc::new(Subscription { text, selector });
+                let subscription = Arc::new(selector);
                 state
                     .subscriptions
                     .insert(subscription.text.clone(), Arc::downgrade(&subscription));
@@ -124,30 +118,28 @@ impl Namespace {
         state
             .subscriptions
             .retain(|_, subscription| subscription.strong_count() > 0);
-        let subscription = state.subscriptions.values().filter_map(Weak::upgrade);
-        let selectors: Selectors = subscription
-            .map(|subscription| (subscription.text.clone(), subscription.selector.clone()))
-            .collect();
+        let subscriptions = state.subscriptions.values().filter_map(Weak::upgrade);
+        let selectors = Selectors::new(subscriptions.map(Arc::unwrap_or_clone).collect());
         state.reviewed = Instant::now();
         let end = self.end.child_token();
         Arc::new(PodWatch::begin(&self.client, &self.name, selectors, end))
     }
 
-    fn next_step(&self, selector: &str) -> Step {
+    fn next_step(&self, selector: &PodSelector) -> Step {
         self.edit(|state| {
             state.promote_next();
             let Some(current) = state.current.clone() else {
                 let first = self.start_watch(state);
                 return Step::Read(state.current.insert(first).clone());
             };
-            if current.covers(selector) {
+            if current.selectors.contains(selector) {
                 if state.next.is_none() && state.has_unused_selectors(&current) {
                     state.next = Some(self.start_watch(state));
                 }
                 return Step::Read(current);
             }
             match state.next.clone() {
-                Some(next) if next.covers(selector) => Step::Read(next),
+                Some(next) if next.selectors.contains(selector) => Step::Read(next),
                 Some(next) => Step::Wait(next),
                 None if current.may_be_replaced() => {
                     let next = self.start_watch(state);
@@ -179,7 +171,7 @@ impl State {
                 .get(text)
                 .is_some_and(|subscription| subscription.strong_count() > 0)
         };
-        watch.selectors().any(|text| !is_used(text))
+        watch.selectors.iter().any(|selector| !is_used(&selector.text))
     }
 }
 
@@ -202,13 +194,23 @@ impl Subscriber {
         &self.namespace.name
     }
 
+    /// Returns the selector of the current watch, if it covers this target's pods.
+    pub(super) fn combined_selector(&self) -> Option<Arc<str>> {
+        let selectors = self
+            .namespace
+            .edit(|state| Some(state.current.as_ref()?.selectors.clone()))?;
+        selectors
+            .contains(&self.subscription)
+            .then(|| selectors.combined.clone())
+    }
+
     /// Returns the pods that match the selector.
     pub(super) async fn find(&self) -> Result<Vec<CachedPod>, PodsError> {
         let deadline = Instant::now() + INITIAL_LIST_TIMEOUT;
         loop {
-            match self.namespace.next_step(self.selector()) {
+            match self.namespace.next_step(&self.subscription) {
                 Step::Read(watch) => {
-                    let found = watch.find(&self.subscription.selector, deadline).await;
+                    let found = watch.find(&self.subscription, deadline).await;
                     // Switch to the new watch and drop the old one now, because the next evaluation in this namespace
                     // might be an hour away.
                     self.namespace.edit(State::promote_next);

@@ -1,20 +1,17 @@
 //! One watch of the pods in a namespace, which caches those that match a fixed set of selectors. Adding a selector
 //! requires a new watch, because only a new list can deliver the pods that were skipped.
-//!
-//! The API server cannot combine selectors with OR, so the watch receives all pods in the namespace that have not
-//! terminated. They are filtered here on every list and event, because labels can change.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use kube::Client;
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind, Selector, SelectorExt};
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Client, ResourceExt};
 use kube_runtime::watcher;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::PodsError;
 use super::cached_pod::CachedPod;
+use super::selectors::{PodSelector, Selectors};
 use crate::api_server::cache::{Cache, Listing};
 use crate::api_server::rbac::MissingPermission;
 use crate::api_server::resources::dynamic;
@@ -26,16 +23,14 @@ const NOT_ENDED: &str = "status.phase!=Succeeded,status.phase!=Failed";
 /// The timeout of a watch. It is longer than for other kinds, because there can be thousands of namespaces (R43).
 const WATCH_SECONDS: u32 = 290;
 
-/// Parsed selectors, keyed by their text.
-pub(super) type Selectors = HashMap<String, Selector>;
-
 /// A running watch of the pods in one namespace. Dropping it stops the watch.
 #[derive(Debug)]
 pub(super) struct PodWatch {
     namespace: String,
-    selectors: Arc<Selectors>,
+    pub(super) selectors: Arc<Selectors>,
     started_at: Instant,
-    pods: Arc<Cache<CachedPod>>,
+    /// The pods, with the hash of their values for the selectors' labels.
+    pods: Arc<Cache<(u64, CachedPod)>>,
     _end: DropGuard,
 }
 
@@ -44,9 +39,10 @@ impl PodWatch {
     pub(super) fn begin(client: &Client, namespace: &str, selectors: Selectors, end: CancellationToken) -> Self {
         let selectors = Arc::new(selectors);
         let filter = selectors.clone();
-        let pods = Arc::new(Cache::new(move |pod| project(pod, &filter)));
+        let pods = Arc::new(Cache::new(move |pod| project(pod, &filter)).with_index(|(hash, _)| *hash));
         let api = dynamic(client, &resource(), Some(namespace));
-        let config = watcher::Config::default().fields(NOT_ENDED).timeout(WATCH_SECONDS);
+        let config = watcher::Config::default().labels(&selectors.combined);
+        let config = config.fields(NOT_ENDED).timeout(WATCH_SECONDS);
         let (watched, ended) = (pods.clone(), end.clone());
         tokio::spawn(async move {
             ended
@@ -67,16 +63,6 @@ impl PodWatch {
         self.started_at
     }
 
-    /// Returns the text of each selector that the watch covers.
-    pub(super) fn selectors(&self) -> impl Iterator<Item = &str> {
-        self.selectors.keys().map(String::as_str)
-    }
-
-    /// Returns whether the watch caches the pods of this selector.
-    pub(super) fn covers(&self, selector: &str) -> bool {
-        self.selectors.contains_key(selector)
-    }
-
     /// Returns whether the initial list has arrived.
     pub(super) fn has_listed(&self) -> bool {
         match self.pods.listing() {
@@ -95,11 +81,13 @@ impl PodWatch {
     }
 
     /// Returns the cached pods that match the selector. Waits for the initial list until `deadline`.
-    pub(super) async fn find(&self, selector: &Selector, deadline: Instant) -> Result<Vec<CachedPod>, PodsError> {
+    pub(super) async fn find(&self, selector: &PodSelector, deadline: Instant) -> Result<Vec<CachedPod>, PodsError> {
         match self.settled(deadline).await {
-            Listing::Done => Ok(self
-                .pods
-                .select(&self.namespace, |cached| selector.matches(&cached.labels))),
+            Listing::Done => {
+                let fits = |(_, cached): &(u64, CachedPod)| selector.matches(&cached.labels);
+                let found = self.pods.select(&self.namespace, selector.values_hash(), fits);
+                Ok(found.into_iter().map(|(_, cached)| cached).collect())
+            }
             Listing::Pending(failure) => Err(PodsError::NotListed(failure)),
             Listing::Stale(failure) => Err(PodsError::Stale(failure)),
             Listing::Forbidden => Err(forbidden()),
@@ -114,17 +102,13 @@ impl PodWatch {
     /// Returns the number of cached pods.
     #[cfg(test)]
     pub(super) fn size(&self) -> usize {
-        self.pods.select(&self.namespace, |_| true).len()
+        self.pods.names_if_at_most(&self.namespace, usize::MAX).len()
     }
 }
 
 /// Returns the cached form of a pod, or `None` if no selector matches it.
-fn project(pod: &DynamicObject, selectors: &Selectors) -> Option<CachedPod> {
-    let cached = CachedPod::from_object(pod)?;
-    selectors
-        .values()
-        .any(|selector| selector.matches(&cached.labels))
-        .then_some(cached)
+fn project(pod: &DynamicObject, selectors: &Selectors) -> Option<(u64, CachedPod)> {
+    Some((selectors.values_hash(pod.labels())?, CachedPod::from_object(pod)?))
 }
 
 fn forbidden() -> PodsError {

@@ -98,6 +98,7 @@ pub(super) fn decided_at<const N: usize>(
         rollout: None,
         clock_skew: None,
         pods: Ok(None),
+        combined_selector: None,
         sources: autoscaler.memory.sources.clone(),
         target: TargetView {
             ready: observation.ready,

@@ -16,7 +16,9 @@ fn namespace(server: &ScriptedServer) -> Arc<Namespace> {
 }
 
 fn subscribe(namespace: &Arc<Namespace>, selector: &str) -> Subscriber {
-    namespace.clone().subscribe(selector, parse(selector).unwrap())
+    namespace
+        .clone()
+        .subscribe(PodSelector::new(selector, parse(selector).unwrap()))
 }
 
 fn pod(name: &str, app: &str) -> Value {

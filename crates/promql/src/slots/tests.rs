@@ -1,0 +1,111 @@
+use futures::FutureExt;
+use futures::future::join_all;
+use tokio::time::{advance, sleep, timeout};
+
+use super::*;
+
+mod fleet;
+
+const LONG: Duration = Duration::from_secs(10);
+
+fn slots(count: u32) -> Slots {
+    Slots::new(&(count..=count), LONG)
+}
+
+fn try_acquire<'a>(slots: &'a Slots, text: &str) -> Option<Slot<'a>> {
+    slots.acquire("shop", text, false).now_or_never()
+}
+
+/// Sends a query, and cancels it after this time.
+async fn cancel(slots: &Slots, text: &str, after: Duration) {
+    let _slot = try_acquire(slots, text).unwrap();
+    advance(after).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn timed_out_queries_get_only_half_of_the_concurrency_permits() {
+    let slots = slots(4);
+    for text in ["a", "b", "c"] {
+        cancel(&slots, text, LONG).await;
+    }
+    let _held = ["a", "b"].map(|text| try_acquire(&slots, text).unwrap());
+    assert!(try_acquire(&slots, "c").is_none());
+    let _others = ["x", "y"].map(|text| try_acquire(&slots, text).unwrap());
+    assert!(try_acquire(&slots, "z").is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn timed_out_query_is_unrestricted_again_after_a_response() {
+    let slots = slots(2);
+    for text in ["a", "b", "c"] {
+        cancel(&slots, text, LONG).await;
+    }
+    try_acquire(&slots, "b").unwrap().end(None);
+    let _held = try_acquire(&slots, "a").unwrap();
+    assert!(try_acquire(&slots, "c").is_none());
+    assert!(try_acquire(&slots, "b").is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn request_cancelled_within_500_ms_does_not_count_as_slow() {
+    let slots = slots(2);
+    let lags = || try_acquire(&slots, "a").unwrap().among_laggards.is_some();
+    cancel(&slots, "a", Duration::from_millis(499)).await;
+    assert!(!lags());
+    cancel(&slots, "a", MIN_SLOW_TIME).await;
+    assert!(lags());
+}
+
+#[tokio::test(start_paused = true)]
+async fn expired_records_of_unanswered_queries_are_removed() {
+    let slots = slots(2);
+    for round in 0..100 {
+        for text in 0..10 {
+            cancel(&slots, &format!("{round} {text}"), LONG).await;
+        }
+        advance(EXPIRY).await;
+    }
+    assert!(slots.lock().unanswered.len() <= SMALLEST_SWEEP);
+}
+
+#[tokio::test(start_paused = true)]
+async fn timed_out_query_can_still_run_if_the_concurrency_limit_is_one() {
+    let slots = slots(1);
+    cancel(&slots, "a", LONG).await;
+    assert!(try_acquire(&slots, "a").is_some());
+}
+
+/// Sends requests of three seconds, and returns the second in which each got its slot.
+async fn seconds_sent(slots: &Slots, requests: impl IntoIterator<Item = (&str, &str, bool)>) -> Vec<u64> {
+    let start = Instant::now();
+    let sent_at = async |(namespace, text, is_probe)| {
+        let slot = slots.acquire(namespace, text, is_probe).await;
+        let sent = start.elapsed().as_secs();
+        sleep(Duration::from_secs(3)).await;
+        slot.end(None);
+        sent
+    };
+    join_all(requests.into_iter().map(sent_at)).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn r27_namespaces_get_free_slots_in_turn_and_one_alone_gets_all() {
+    let (slots, start) = (slots(4), Instant::now());
+    let namespaces = ["busy"; 20].into_iter().chain(["neighbor"; 2]);
+    let seconds = seconds_sent(&slots, namespaces.map(|namespace| (namespace, "slow", false))).await;
+    assert_eq!(seconds[..4], [0; 4]);
+    assert_eq!(seconds[20], 3);
+    assert!(seconds[21] <= 6, "{seconds:?}");
+    assert_eq!(start.elapsed().as_secs(), 18, "no slot stays unused");
+}
+
+#[tokio::test(start_paused = true)]
+async fn r27_probes_go_first_and_then_a_query_that_got_no_slot_last_time() {
+    let slots = slots(1);
+    let held = try_acquire(&slots, "other").unwrap();
+    timeout(LONG, slots.acquire("shop", "late", false)).await.unwrap_err();
+    held.end(None);
+    let texts = ["first", "new", "late", "probe"];
+    let seconds = seconds_sent(&slots, texts.map(|text| ("shop", text, text == "probe"))).await;
+    assert_eq!(seconds, [0, 9, 6, 3]);
+}
