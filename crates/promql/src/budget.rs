@@ -11,6 +11,9 @@ use autoscaler_core::{Failure, FailureClass};
 /// A response that takes at most this fraction of the free memory is accepted, however much its namespace holds.
 const SMALL_FRACTION: usize = 32;
 
+const REFUSAL: &str = "large responses have used up this namespace's share of the operator's memory; select or \
+    aggregate so that its metrics return fewer series";
+
 /// The memory for responses.
 #[derive(Debug)]
 pub struct Budget {
@@ -72,6 +75,11 @@ impl Budget {
     }
 }
 
+/// Returns whether a request failed only for lack of memory, so that it could succeed for another namespace.
+pub(crate) fn is_refusal(failure: &Failure) -> bool {
+    failure.detail.as_deref() == Some(REFUSAL)
+}
+
 impl Used {
     fn of(&self, namespace: &str) -> usize {
         self.by_namespace.get(namespace).copied().unwrap_or_default()
@@ -90,10 +98,7 @@ impl Charge {
         let own = used.of(&self.namespace) - self.bytes + bytes;
         let must_stay_free = own.min(bytes.saturating_mul(SMALL_FRACTION));
         if bytes > self.bytes && total + must_stay_free > self.budget.limit {
-            return Err(Failure::of(FailureClass::AnswerTooLarge).because(
-                "large responses have used up this namespace's share of the operator's memory; select or aggregate \
-                 so that its metrics return fewer series",
-            ));
+            return Err(Failure::of(FailureClass::AnswerTooLarge).because(REFUSAL));
         }
         if own == 0 {
             used.by_namespace.remove(&self.namespace);

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::back_off::BackOff;
-use crate::budget::{Body, Budget, Charge};
+use crate::budget::{Body, Budget, Charge, is_refusal};
 use crate::health::Health;
 use crate::observer::{NoObserver, Observer, Outcome, RequestKind};
 use crate::plan::{PlanError, PlannedQuery};
@@ -323,9 +323,10 @@ fn sharing(kind: RequestKind) -> Sharing {
 }
 
 fn has_room(outcome: &Fetched) -> bool {
-    outcome
-        .as_ref()
-        .map_or(true, |response| response.charge().may_be_cached())
+    outcome.as_ref().map_or_else(
+        |failure| !is_refusal(failure),
+        |response| response.charge().may_be_cached(),
+    )
 }
 
 fn is_complete(outcome: &Fetched) -> bool {

@@ -4,9 +4,8 @@
 //! Namespaces are served in turn. Within one, probes go first, because they complete an evaluation that has begun. A
 //! query keeps its place from one evaluation to the next until it gets a response, so none starves.
 //!
-//! A query whose last request timed out or was rejected is called a laggard, until it gets a response. All laggards
-//! together may use only half of the slots. So hanging queries can block the others only once, until their first
-//! timeout.
+//! A query whose last request timed out is called a laggard. All laggards together may use only half of the lowest
+//! number of slots. So hanging queries can block the others only once, until their first timeout.
 
 mod gate;
 mod limit;
@@ -52,7 +51,8 @@ struct State {
 struct Unanswered {
     since: Instant,
     last_attempt: Instant,
-    lags: bool,
+    /// How its last request failed, if it has had one.
+    failure: Option<Ending>,
 }
 
 /// A permit to have one request in flight. Dropping it without [`Slot::end`] counts as a timeout.
@@ -62,11 +62,12 @@ pub struct Slot<'a> {
     query: u64,
     sent: Instant,
     ending: Ending,
-    among_laggards: Option<Pass<'a>>,
+    has_failed_before: bool,
+    _among_laggards: Option<Pass<'a>>,
     _among_all: Pass<'a>,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Ending {
     Response,
     Timeout,
@@ -92,16 +93,17 @@ impl Slots {
     pub async fn acquire(&self, namespace: &str, query: impl Hash, is_probe: bool) -> Slot<'_> {
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
         let (queue, query) = (hasher.hash_one(namespace), hasher.hash_one(query));
-        let Unanswered { since, lags, .. } = self.lock().attempt(query);
+        let Unanswered { since, failure, .. } = self.lock().attempt(query);
         let place = (!is_probe).then_some(since);
-        let among_laggards = if lags {
+        let among_laggards = if failure == Some(Ending::Timeout) {
             Some(self.for_laggards.enter(queue, place).await)
         } else {
             None
         };
         Slot {
             _among_all: self.all.enter(queue, place).await,
-            among_laggards,
+            _among_laggards: among_laggards,
+            has_failed_before: failure.is_some(),
             slots: self,
             query,
             sent: Instant::now(),
@@ -146,7 +148,7 @@ impl State {
         let known = self.unanswered.entry(query).or_insert(Unanswered {
             since: now,
             last_attempt: now,
-            lags: false,
+            failure: None,
         });
         known.last_attempt = now;
         *known
@@ -168,26 +170,23 @@ impl Slot<'_> {
 
 impl Drop for Slot<'_> {
     fn drop(&mut self) {
-        let Slots { all, for_laggards, .. } = self.slots;
-        let mut demand = all.demand();
-        demand.has_waiting |= for_laggards.demand().has_waiting;
+        let demand = self.slots.all.demand();
         let mut state = self.slots.lock();
         match self.ending {
             Ending::Timeout if self.sent.elapsed() < MIN_SLOW_TIME => return,
             Ending::Response => state.limit.responded(self.sent, demand),
             // A query that fails every time says nothing about the source.
-            _ if self.among_laggards.is_some() => {}
+            _ if self.has_failed_before => {}
             Ending::Timeout => state.limit.timed_out(self.sent, demand),
             Ending::Rejection { is_quota } => state.limit.rejected(self.sent, is_quota),
         }
-        if matches!(self.ending, Ending::Response) {
+        if self.ending == Ending::Response {
             state.unanswered.remove(&self.query);
         } else if let Some(known) = state.unanswered.get_mut(&self.query) {
             // It has had its turn.
-            (known.since, known.lags) = (Instant::now(), true);
+            (known.since, known.failure) = (Instant::now(), Some(self.ending));
         }
-        all.resize(state.limit.value());
-        for_laggards.resize(state.limit.value().div_ceil(2));
+        self.slots.all.resize(state.limit.value());
     }
 }
 

@@ -485,9 +485,9 @@ reasons! {
     /// The operator cannot connect to Prometheus.
     SOURCE_UNREACHABLE = "SourceUnreachable", CANNOT_DECIDE,
         "Check the URL in the setting that the message names, and that Prometheus runs. Then check network policies and DNS.";
-    /// The source did not respond in time.
+    /// The source did not respond in time, or is so saturated that the query was not sent.
     SOURCE_TIMEOUT = "SourceTimeout", CANNOT_DECIDE,
-        "Make the query cheaper with a recording rule, or make the interval longer.";
+        "Make the query cheaper with a recording rule, give the source more capacity, or make the interval longer.";
     /// Prometheus rejects the operator's credentials, or the operator lacks the RBAC permission to read a metrics API.
     SOURCE_UNAUTHORIZED = "SourceUnauthorized", CANNOT_DECIDE, "Renew the operator's token or certificate, or bind the role that the message names.";
     /// Prometheus is overloaded or shutting down, or metrics-server or an adapter is installed but does not respond. If
@@ -503,7 +503,7 @@ reasons! {
     QUERY_FAILED = "QueryFailed", CANNOT_DECIDE, "Try the query in Prometheus. Its error message gives the cause.";
     /// The response is not a Prometheus API response. It may be the login page of a proxy.
     ANSWER_MALFORMED = "AnswerMalformed", CANNOT_DECIDE, "Check the source's URL, and the proxy in front of Prometheus.";
-    /// The response is larger than the operator accepts.
+    /// The response is larger than the operator accepts, alone or with the others of its namespace.
     ANSWER_TOO_LARGE = "AnswerTooLarge", CANNOT_DECIDE,
         "Aggregate in the query. The result must be one series, or with perPod one series for each pod.";
     /// The query returns a histogram, a string or a range vector instead of a number. Or, with perPod, the series have

@@ -43,6 +43,9 @@ use crate::clock::{BootTime, Clock};
 /// The minimum time for which the operator caches whether a pod's owner belongs to the target. That can change,
 /// because a workload can adopt or release a `ReplicaSet`.
 const OWNERSHIP_TTL: Duration = Duration::from_mins(1);
+/// The maximum number of selective watches in a namespace. Each could cache the same pods, so further targets share one
+/// watch of all pods.
+const MAX_WATCHES: usize = 8;
 /// The maximum number of owner references that are followed from a pod to its target.
 const LONGEST_CHAIN: usize = 4;
 
@@ -89,15 +92,16 @@ fn matching(pods: usize) -> String {
     }
 }
 
-type WatchKey = (String, Vec<String>);
+/// The watches of a namespace, by the names of the labels that they select.
+type Watches = HashMap<Vec<String>, Weak<Namespace>>;
 
-/// The pod watches of one leadership term, by namespace and label names.
+/// The pod watches of one leadership term, by namespace.
 pub(crate) struct Pods {
     client: Client,
     guard: ApiGuard,
     clock: Clock,
     end: CancellationToken,
-    namespaces: Mutex<HashMap<WatchKey, Weak<Namespace>>>,
+    namespaces: Mutex<HashMap<String, Watches>>,
 }
 
 impl fmt::Debug for Pods {
@@ -130,9 +134,8 @@ impl Pods {
             selector: truncated(selector),
             error,
         })?;
-        let selector = PodSelector::new(selector, parsed);
         Ok(TargetPods {
-            subscriber: self.namespace(namespace, selector.names()).subscribe(selector),
+            subscriber: self.subscribe(namespace, PodSelector::new(selector, parsed)),
             target: uid.to_owned(),
             group: reference.group_version().0.to_owned(),
             kind: reference.kind.clone(),
@@ -206,17 +209,22 @@ impl Pods {
         Ok(())
     }
 
-    /// Returns the shared watch state for these labels in a namespace, and creates it if no other target uses it.
-    fn namespace(&self, name: &str, labels: Vec<String>) -> Arc<Namespace> {
-        let key = (name.to_owned(), labels);
+    /// Subscribes to the watch for the labels of a selector, and creates it if no other target uses it.
+    fn subscribe(&self, name: &str, mut selector: PodSelector) -> Subscriber {
         let mut namespaces = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(namespace) = namespaces.get(&key).and_then(Weak::upgrade) {
-            return namespace;
+        if !namespaces.contains_key(name) {
+            namespaces.retain(|_, watches| watches.values().any(|watch| watch.strong_count() > 0));
         }
-        namespaces.retain(|_, namespace| namespace.strong_count() > 0);
-        let namespace = Arc::new(Namespace::new(name, self.client.clone(), self.end.clone()));
-        namespaces.insert(key, Arc::downgrade(&namespace));
-        namespace
+        let watches = namespaces.entry(name.to_owned()).or_default();
+        watches.retain(|_, watch| watch.strong_count() > 0);
+        if watches.len() >= MAX_WATCHES && !watches.contains_key(&selector.names()) {
+            selector = selector.for_any_pod();
+        }
+        let known = watches.entry(selector.names()).or_default();
+        let create = || Arc::new(Namespace::new(name, self.client.clone(), self.end.clone()));
+        let namespace = known.upgrade().unwrap_or_else(create);
+        *known = Arc::downgrade(&namespace);
+        namespace.subscribe(selector)
     }
 
     /// Follows the owner references upwards from a pod's direct owner, and returns whether the pod belongs to the

@@ -36,6 +36,11 @@ impl Prometheus {
         let has_only_others = matches!(result.reading, Reading::Missing { .. })
             && matches!(&response.value, Value::Vector(series) if !series.is_empty());
         let may_be_zero = !(response.warned || is_infinite || has_only_others && context.is_checked);
+        let other_pod = own
+            .filter(|_| has_only_others)
+            .and_then(|own| response.first_pod(own.labels));
+        // The response may have left the budget, so it must not wait for the probes.
+        drop(response);
         let probes = Probes::new(self, query, context, None, deadline);
         let mut checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
         if query.has_unknown_series() && checked.reading.value().is_some() {
@@ -43,9 +48,7 @@ impl Prometheus {
         }
         Measured {
             is_infinite,
-            other_pod: own
-                .filter(|_| has_only_others)
-                .and_then(|own| response.first_pod(own.labels)),
+            other_pod,
             ..probes.with_warnings(checked)
         }
     }

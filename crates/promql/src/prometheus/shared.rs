@@ -9,6 +9,7 @@ use autoscaler_core::Failure;
 use tokio::time::Instant;
 
 use super::{Prometheus, has_room};
+use crate::budget::is_refusal;
 use crate::observer::RequestKind;
 use crate::plan::PlannedQuery;
 use crate::response::Indexed;
@@ -35,9 +36,16 @@ impl Prometheus {
             under_way: query.shared_for(),
             not_before: (kind == RequestKind::Probe).then(query_sent_at).flatten(),
         };
-        let pending = self
-            .picked_responses
-            .ask(text, sharing, has_room, self.request(kind, text, Size::Large));
-        self.wait(kind, pending, deadline).await
+        let ask = || {
+            self.picked_responses
+                .ask(text, sharing, has_room, self.request(kind, text, Size::Large))
+        };
+        let pending = ask();
+        let is_joined = pending.joined;
+        match self.wait(kind, pending, deadline).await {
+            // The response was charged to the namespace that asked first, and this one may have room for it.
+            Err(failure) if is_joined && is_refusal(&failure) => self.wait(kind, ask(), deadline).await,
+            response => response,
+        }
     }
 }

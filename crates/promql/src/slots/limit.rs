@@ -2,7 +2,7 @@
 //!
 //! A distant source needs many requests in flight, and responds as quickly with them. A source that is short of CPU
 //! only queues them, so its latency grows with their number. The limit therefore doubles while requests wait and the
-//! latency stays near that at the lowest limit. It falls when the latency grows, or the source rejects a request.
+//! latency stays near that at the lowest limit. It falls when the latency grows, or the source rejects requests.
 //!
 //! Latencies are compared in rounds of at least as many responses as there are slots. A round's latency is their
 //! geometric mean, which a few expensive queries hardly change.
@@ -16,6 +16,8 @@ use super::gate::Demand;
 
 /// The fewest responses of a round.
 const MIN_RESPONSES: u32 = 40;
+/// The share of a round that may be rejected without HTTP 429, as one in this many. A gateway fails now and then.
+const TOLERATED_REJECTIONS: u32 = 20;
 /// After a decrease, the limit does not grow for this many latencies, so that few requests test a saturated source.
 const PAUSE_LATENCIES: u32 = 10;
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -47,6 +49,7 @@ pub(super) struct Limit {
 struct Round {
     began: Instant,
     responses: u32,
+    rejections: u32,
     sum_of_logarithms: f64,
     most_in_flight: usize,
     had_waiting: bool,
@@ -57,6 +60,7 @@ impl Round {
         Self {
             began: Instant::now(),
             responses: 0,
+            rejections: 0,
             sum_of_logarithms: 0.0,
             most_in_flight: 0,
             had_waiting: false,
@@ -109,10 +113,15 @@ impl Limit {
 
     /// Records that the source refused a request, with HTTP 429 if `is_quota` is set.
     pub(super) fn rejected(&mut self, sent: Instant, is_quota: bool) {
-        if self.value == self.floor {
-            (self.target, self.round) = (self.floor, Round::begin());
-        } else if sent >= self.decreased {
-            self.decrease(4.0 / 3.0, if is_quota { QUOTA_PAUSE } else { self.pause() });
+        if sent < self.decreased {
+            return;
+        }
+        self.target = self.value;
+        self.round.rejections += 1;
+        if is_quota {
+            self.decrease(4.0 / 3.0, QUOTA_PAUSE);
+        } else if self.round.rejections > self.value.max(MIN_RESPONSES) / TOLERATED_REJECTIONS {
+            self.decrease(4.0 / 3.0, self.pause());
         }
     }
 

@@ -49,7 +49,7 @@ async fn timed_out_query_is_unrestricted_again_after_a_response() {
 #[tokio::test(start_paused = true)]
 async fn request_cancelled_within_500_ms_does_not_count_as_slow() {
     let slots = slots(2);
-    let lags = || try_acquire(&slots, "a").unwrap().among_laggards.is_some();
+    let lags = || try_acquire(&slots, "a").unwrap().has_failed_before;
     cancel(&slots, "a", Duration::from_millis(499)).await;
     assert!(!lags());
     cancel(&slots, "a", MIN_SLOW_TIME).await;

@@ -49,6 +49,12 @@ impl PodSelector {
         }
     }
 
+    /// Returns this selector for a request that any selector can share.
+    pub(super) fn for_any_pod(self) -> Self {
+        let required = Labels::new();
+        Self { required, ..self }
+    }
+
     /// Returns the names of the labels that must have one certain value.
     pub(super) fn names(&self) -> Vec<String> {
         self.required.keys().cloned().collect()

@@ -117,6 +117,29 @@ async fn r24_targets_in_a_namespace_share_one_pod_watch_that_stops_with_the_last
 }
 
 #[tokio::test(start_paused = true)]
+async fn r10_targets_with_many_different_labels_share_a_limited_number_of_watches() {
+    let server = ScriptedServer::default();
+    server.serve_list(PODS, &[pod("a-0", "a", Some(("StatefulSet", "a")))]);
+    let pods = pods(&server);
+    let selectors = (0..30)
+        .map(|number| format!("label-{number}=a"))
+        .chain(["app=a".to_owned()]);
+    let track = |selector: String| {
+        pods.track_target("default", &kind("Deployment"), "a", &selector)
+            .unwrap()
+    };
+    let (mut targets, mut found) = (selectors.map(track).collect::<Vec<_>>(), Vec::new());
+    for target in &mut targets {
+        found.extend(owned(&pods, target, 1).await.unwrap());
+    }
+    pass(1).await;
+    assert_eq!(
+        (found, server.open_watches()),
+        (vec!["a-0".to_owned()], MAX_WATCHES + 1)
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn pod_watches_stop_when_the_leadership_term_ends() {
     let server = ScriptedServer::default();
     server.serve_list(PODS, &[]);

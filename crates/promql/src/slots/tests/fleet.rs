@@ -25,6 +25,8 @@ struct Server {
     workers: Semaphore,
     /// Whether a request that finds no free worker gets HTTP 429 instead of waiting.
     rejects: bool,
+    /// The number of requests of which one gets HTTP 502.
+    fails_one_in: u32,
     started: Instant,
     counts: Mutex<Counts>,
 }
@@ -48,6 +50,9 @@ impl Transport for Server {
         let number = target.split(['=', '&']).nth(1).unwrap().parse().unwrap();
         Box::pin(async move {
             self.counts.lock().unwrap().received += 1;
+            if self.counts.lock().unwrap().received.is_multiple_of(self.fails_one_in) {
+                return Ok((502, Vec::new()));
+            }
             if self.rejects && self.workers.available_permits() == 0 {
                 self.counts.lock().unwrap().rejected += 1;
                 return Ok((429, Vec::new()));
@@ -76,6 +81,7 @@ impl Server {
             milliseconds,
             workers: Semaphore::new(workers),
             rejects: false,
+            fails_one_in: u32::MAX,
             started: Instant::now(),
             counts: Mutex::default(),
         }
@@ -155,6 +161,25 @@ async fn r27_hanging_queries_do_not_keep_the_limit_down() {
     let server = Server::new(10_000, |_, number| if number % 100 == 0 { 60_000 } else { 500 });
     let (failures, _) = server.run(Client::Ours, 2_000, 4).await;
     assert_eq!(count(&failures), 4 * 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn r27_rare_errors_of_a_gateway_do_not_keep_the_limit_down() {
+    let server = Server {
+        fails_one_in: 199,
+        ..Server::new(10_000, |_, _| 500)
+    };
+    let (failures, _) = server.run(Client::Ours, 2_000, 4).await;
+    assert_eq!(count(&failures), 4 * 2_000 / 199);
+}
+
+/// Like Prometheus, the source runs 20 queries at once. Those that hang would occupy all of them.
+#[tokio::test(start_paused = true)]
+async fn r27_hanging_queries_leave_the_workers_of_the_source_to_the_others() {
+    let server = Server::new(20, |_, number| if number % 10 == 0 { 60_000 } else { 10 });
+    let (failures, _) = server.run(Client::Ours, 400, 10).await;
+    let healthy = failures.iter().filter(|own| own.contains(&None));
+    assert_eq!(healthy.filter(|own| own[3..].iter().all(Option::is_none)).count(), 360);
 }
 
 /// The source responds to 300 queries in an interval. The small namespace gets all of its 129, so the 771 of the large
