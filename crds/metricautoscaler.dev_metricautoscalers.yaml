@@ -1568,6 +1568,28 @@ spec:
                   it to 0, which pauses the autoscaler.
                 format: date-time
                 type: string
+              changeLog:
+                description: >-
+                  The replica changes of the last three days, or about the last 700 if there were
+                  more. To read them, run kubectl mas why NAME -o wide.
+                properties:
+                  causes:
+                    description: The causes that the entries refer to by the letters a to z.
+                    items:
+                      maxLength: 100
+                      type: string
+                    maxItems: 26
+                    type: array
+                  entries:
+                    description: >-
+                      The time, the cause and the replica counts of each change. The newest is the
+                      last.
+                    maxLength: 5120
+                    type: string
+                required:
+                - causes
+                - entries
+                type: object
               conditions:
                 description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:
@@ -3565,6 +3587,28 @@ spec:
                   it to 0, which pauses the autoscaler.
                 format: date-time
                 type: string
+              changeLog:
+                description: >-
+                  The replica changes of the last three days, or about the last 700 if there were
+                  more. To read them, run kubectl mas why NAME -o wide.
+                properties:
+                  causes:
+                    description: The causes that the entries refer to by the letters a to z.
+                    items:
+                      maxLength: 100
+                      type: string
+                    maxItems: 26
+                    type: array
+                  entries:
+                    description: >-
+                      The time, the cause and the replica counts of each change. The newest is the
+                      last.
+                    maxLength: 5120
+                    type: string
+                required:
+                - causes
+                - entries
+                type: object
               conditions:
                 description: "Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and maxReplicasFrom. docs/reference/reasons.md explains the reasons. You can wait for a condition: kubectl wait --for=condition=Ready."
                 items:

@@ -9,6 +9,7 @@
 //! Kubernetes. The times that decisions depend on are stored in `history`, with milliseconds (R17). The operator always
 //! applies the whole status, because server-side apply deletes omitted fields (R21).
 
+mod change_log;
 mod summary;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -16,7 +17,8 @@ use kube::KubeSchema;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-pub use self::summary::{Summary, without_members, without_repeats};
+pub use self::change_log::{ChangeLog, LoggedChange};
+pub use self::summary::Summary;
 use crate::limits::{MAX_FORGOTTEN, MAX_METRIC_NAME, MAX_METRICS, MAX_SCHEDULES, MAX_TEMPLATE};
 use crate::mode::Mode;
 
@@ -78,6 +80,12 @@ pub struct Status {
     /// the target has replicas, and if a user has scaled it to 0, which pauses the autoscaler.
     #[schemars(schema_with = "time")]
     pub asleep_since: Option<Time>,
+
+    /// The replica changes of the last three days, or about the last 700 if there were more. To read them, run
+    /// kubectl mas why NAME -o wide.
+    #[serde_with(skip_apply)]
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
+    pub change_log: Option<ChangeLog>,
 
     /// Ready, ScalingActive, AbleToScale and ScalingLimited, each with a reason and a message. With spec.membership
     /// also MembershipHealthy and MembershipStable, and one more for each of schedules, forecast, busyPods, rebalance and

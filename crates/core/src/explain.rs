@@ -4,6 +4,7 @@
 
 mod busy_pods;
 mod causes;
+mod decider;
 mod limits;
 pub mod membership;
 mod metrics;
@@ -22,6 +23,7 @@ use crate::{Cause, ChangeCause, Decision, Direction, Limit, Quantity, Replicas, 
 
 pub use busy_pods::{busy_pods_removed, pod_delay};
 pub use causes::{cause, why_unusable};
+pub use decider::{another_writer, decider};
 pub use limits::{cap, limit};
 pub use metrics::{
     amount, blocking, estimated, metric, metric_of, metrics, reading_in, reading_of, target, targets, unusable_metrics,
@@ -43,7 +45,7 @@ pub fn summary(decision: &Decision) -> String {
     let limit = main_limit(decision);
     let is_estimated = |step: &MetricStep| step.findings().any(|finding| finding.limit.is_some());
     let is_limited = limit.is_some() || decision.trail.schedule.is_some() || decision.metrics().any(is_estimated);
-    if let Some((_, wanted)) = decision.merged().filter(|(_, wanted)| *wanted != decision.desired)
+    if let Some(wanted) = without_delays(decision)
         && (is_limited || pod_delay(decision).is_some())
         && sleep::idle(decision).is_none()
     {
@@ -82,11 +84,21 @@ pub fn summary(decision: &Decision) -> String {
     }
     if let Some(why) = last_replica(decision) {
         put(&mut text, format_args!("; {why}"));
+    } else if let Some(why) = sleep::work(decision) {
+        put(&mut text, format_args!("; {why}"));
     }
     if decision.needs_probe {
         text.push_str("; the readings have not been verified yet");
     }
     text
+}
+
+/// Returns the count that the target would get without the limit that the summary names, if that is another count.
+fn without_delays(decision: &Decision) -> Option<Replicas> {
+    let (_, recommended) = decision.merged()?;
+    let bounded = decision.limits().find(|limit| limit.cause.is_bound());
+    let wanted = bounded.map(|bound| bound.allowed).filter(|it| *it != decision.desired);
+    Some(wanted.unwrap_or(recommended)).filter(|it| *it != decision.desired)
 }
 
 /// Returns the hint on runaway scaling for a metric that adds up the queues of the target's pods, if it applies.
@@ -260,8 +272,7 @@ fn altered(decision: &Decision, stored: Replicas) -> String {
 
 /// Formats a change by another writer as a line of `status.decisions`, with the writer's name if it is known.
 pub fn foreign_change(Rescale { from, to }: Rescale, at: Timestamp, by: Option<&str>) -> String {
-    let by = by.map_or(String::new(), |by| format!(" ({by})"));
-    format!("{} {from} -> {to} by another writer{by}", time(at))
+    format!("{} {from} -> {to} by {}", time(at), another_writer(by))
 }
 
 /// Describes a completed change, such as "scaled up from 3 to 6 at 2026-11-22T12:00:00Z".

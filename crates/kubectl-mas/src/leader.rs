@@ -9,19 +9,22 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Api;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Forbidden};
 use crate::report::Report;
 
 /// The Lease of a default installation, for a status that names none.
 const DEFAULT_LEASE: &str = "metric-autoscaler/metric-autoscaler";
 
-/// Adds a problem to each report whose operator is not running, and a warning for each Lease that cannot be read.
+/// Adds a problem to each report whose operator is not running. Warns about a Lease that cannot be read, unless the
+/// user only lacks the permission, as most users do.
 pub(crate) async fn check(cluster: &Cluster, reports: &mut [Report], warnings: &mut Vec<String>) {
     let mut known = BTreeMap::new();
     for report in reports {
         if !known.contains_key(&report.lease) {
             let problem = problem(cluster, report.lease.as_deref()).await.unwrap_or_else(|error| {
-                warnings.push(format!("cannot check whether the operator is running: {error:#}"));
+                if !error.is::<Forbidden>() {
+                    warnings.push(format!("cannot check whether the operator is running: {error:#}"));
+                }
                 None
             });
             known.insert(report.lease.clone(), problem);

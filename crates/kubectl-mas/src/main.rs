@@ -73,7 +73,8 @@ enum Command {
     Convert(convert::Arguments),
     /// Explain a MetricAutoscaler's replica count, and any problem that blocks scaling
     #[command(after_help = "Examples:
-  kubectl mas why web -n shop")]
+  kubectl mas why web -n shop
+  kubectl mas why web -o wide   # with the changes of the last three days")]
     Why {
         /// The name of the MetricAutoscaler
         #[arg(required = true, num_args = 1..=2)]
@@ -108,7 +109,7 @@ enum Command {
 enum Output {
     Json,
     Yaml,
-    // Adds columns to the tables of `list` and of `replay -A`. Other text stays as it is.
+    // Adds columns to the tables of `list` and of `replay -A`, and the past changes to `why`.
     Wide,
 }
 
@@ -168,7 +169,9 @@ async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput)
             );
             let mut reports = [Report::new(&cluster.get(&name.name).await?, jiff::Timestamp::now())];
             leader::check(&cluster, &mut reports, &mut out.warnings).await;
-            out.output = formatted(output, &reports[0], || reports[0].why())?;
+            let [report] = &reports;
+            let changes = (output == Some(Output::Wide)).then(|| report.changes());
+            out.output = formatted(output, report, || report.why() + &changes.unwrap_or_default())?;
         }
         Command::List {
             problems,

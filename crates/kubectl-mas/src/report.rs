@@ -2,7 +2,7 @@
 //! come from the operator.
 
 use autoscaler_api::conditions::{ConditionType, needs_attention, reason};
-use autoscaler_api::status::{QUERY_LOOKS_WRONG, Summary, without_repeats};
+use autoscaler_api::status::{ChangeLog, LoggedChange, QUERY_LOOKS_WRONG, Summary};
 use autoscaler_api::{MetricStatus, Status};
 use autoscaler_core::queue;
 use jiff::{SignedDuration, Timestamp};
@@ -46,6 +46,9 @@ pub(crate) struct Report {
     /// The problems, the most severe first.
     problems: Vec<Problem>,
     last_change: Option<String>,
+    /// The changes in `status.changeLog`, the oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changes: Vec<LoggedChange>,
     /// The jobs and slots of `spec.queue`.
     #[serde(skip_serializing_if = "Option::is_none")]
     queue: Option<String>,
@@ -102,6 +105,7 @@ impl Report {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             replicas: status.current_replicas,
+            changes: status.change_log.as_ref().map_or_default(ChangeLog::changes),
             last_change: status.decisions.pop(),
             recent_abort: recent_abort(&status, now),
             summary: status.summary,
@@ -131,27 +135,56 @@ impl Report {
         self.problems.first().map_or(usize::MAX, |problem| problem.rank)
     }
 
+    /// Explains the autoscaler's state. Prints each text whole, or not at all if an earlier line contains it.
     pub(crate) fn why(&self) -> String {
-        let mut printed = Vec::new();
-        let mut lines = Vec::new();
-        for problem in &self.problems {
-            let message = without_repeats(&problem.message, &mut printed);
-            let message = message.as_deref().unwrap_or("see above");
-            lines.push(format!("{}: {message}", problem.reason));
-        }
         let summary = Summary::parse(self.summary.as_deref().unwrap_or_default());
         let repeats_a_problem = summary.is_blocked && self.problems.iter().any(|it| it.message == summary.outcome);
         let explanation = (!repeats_a_problem).then(|| summary.explanation());
+        let mut lines: Vec<String> = Vec::new();
+        let is_printed = |lines: &[String], text: &str| lines.iter().any(|line| line.contains(text));
+        for Problem { reason, message, .. } in &self.problems {
+            // The summary can be the same message, with the replica count before it.
+            let whole = explanation
+                .as_ref()
+                .filter(|it| it.contains(message))
+                .unwrap_or(message);
+            let text = if is_printed(&lines, message) {
+                "see above"
+            } else {
+                whole
+            };
+            lines.push(format!("{reason}: {text}"));
+        }
         for text in [&explanation, &summary.members, &self.queue].into_iter().flatten() {
-            lines.extend(without_repeats(text, &mut printed));
+            if !text.is_empty() && !is_printed(&lines, text) {
+                lines.push(text.clone());
+            }
         }
         if let Some(abort) = &self.recent_abort
-            && !lines.iter().any(|line| line.contains(abort))
+            && !is_printed(&lines, abort)
         {
             lines.push(format!("last abort: {abort}"));
         }
         lines.extend(self.last_change.as_ref().map(|change| format!("last change: {change}")));
         lines.iter().map(|line| one_line(line) + "\n").collect()
+    }
+
+    /// Formats the recorded changes as a table, for `-o wide`.
+    pub(crate) fn changes(&self) -> String {
+        if self.changes.is_empty() {
+            return "\nno changes are recorded; the operator records them since version 0.10.0\n".to_owned();
+        }
+        let row = |it: &LoggedChange| {
+            vec![
+                it.time.to_string(),
+                it.from.to_string(),
+                it.to.to_string(),
+                one_line(&it.cause),
+            ]
+        };
+        let head = ["TIME", "FROM", "TO", "DECIDED BY"].map(str::to_owned).to_vec();
+        let rows: Vec<_> = [head].into_iter().chain(self.changes.iter().map(row)).collect();
+        format!("\n{}", columns(&rows))
     }
 
     fn row(&self) -> [String; 9] {
@@ -335,7 +368,7 @@ mod tests {
         let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
         assert_eq!(
             Report::new(&object, now).why(),
-            "ScaleDownBlockedByMetric: metric load: no data; use a longer range\nholding at 3; metric cpu: recommends 1\n"
+            format!("ScaleDownBlockedByMetric: {summary}\n")
         );
     }
 

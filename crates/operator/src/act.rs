@@ -126,6 +126,7 @@ fn attempt(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Repl
         at: seen.now,
         why: explain::why(decision, to),
         line: explain::change(decision, to),
+        cause: explain::decider(decision),
     }
 }
 

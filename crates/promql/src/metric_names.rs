@@ -45,7 +45,7 @@ const QUEUE_ENDINGS: [&str; 6] = [
 ];
 
 /// Returns whether the name has one of these words, in any case. In `queueLength`, a capital begins a word.
-pub(crate) fn has_word(name: &str, words: &[&str]) -> bool {
+pub fn has_word(name: &str, words: &[&str]) -> bool {
     let parts = name.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
     let mut own = parts.flat_map(|part| part.chunk_by(|a, b| a.is_ascii_uppercase() || b.is_ascii_lowercase()));
     own.any(|own| words.iter().any(|word| own.eq_ignore_ascii_case(word.as_bytes())))
@@ -57,7 +57,7 @@ pub fn is_duration(name: &str) -> bool {
 }
 
 /// Returns whether the metric is a ratio. A recording rule with the operation `sum` has added up the ratios.
-pub(crate) fn is_ratio(name: &str) -> bool {
+pub fn is_ratio(name: &str) -> bool {
     // Spring Boot and SGLang name no unit.
     let is_usage = ["process_cpu_usage", "system_cpu_usage", "token_usage"]
         .iter()

@@ -154,8 +154,7 @@ async fn plugin_says_that_no_operator_is_running_or_that_it_may_not_check() {
     drop(operator);
     wait_problem(&[&format!("{}/metric-autoscaler", env.namespace), "renewed"]).await;
     let (code, problems, warning) = viewer(&env).await("list --problems").await;
-    assert_eq!((code, problems.as_str()), (0, ""));
-    assert_mentions(&warning, &["cannot check", "leases"]);
+    assert_eq!((code, problems.as_str(), warning.as_str()), (0, "", ""));
     env.typed("delete lease metric-autoscaler", "").await.unwrap();
     wait_problem(&["does not exist"]).await;
 }

@@ -38,8 +38,7 @@ async fn r25_target_at_zero_wakes_only_if_the_autoscaler_scaled_it_to_zero() {
     let env = TestEnv::new("sleep").await;
     env.idle("Deployment", 2, &env.load()).await;
     let operator = env.operator().await;
-    // The summary tells the user which mode keeps the target at zero.
-    assert_mentions(&env.wait_asleep().await, &["Paused"]);
+    assert_mentions(&env.wait_asleep().await, &["wakes the target"]);
     assert_contains(&env.typed("get mas", "").await.unwrap(), "<Asleep>");
     operator.wait_evaluations(3).await;
     let status = env.status("web").await;

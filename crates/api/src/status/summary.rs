@@ -69,7 +69,7 @@ impl Summary {
 
     /// Parses a stored summary. Its warnings and notes have no marker, so they stay in `outcome`.
     pub fn parse(text: &str) -> Self {
-        let explanation = without_members(text);
+        let explanation = text.split(MEMBERS_SEPARATOR).next().unwrap_or_default();
         let obstacle = explanation.strip_prefix(NOT_SCALING);
         Self {
             is_blocked: obstacle.is_some(),
@@ -91,31 +91,6 @@ impl Summary {
     pub fn cause_of_shortage(&self) -> Option<&str> {
         Some(self.outcome.split_once(CAUSE_SEPARATOR)?.1)
     }
-}
-
-/// Returns the part of `status.summary` that explains the decision.
-pub fn without_members(summary: &str) -> &str {
-    summary.split(MEMBERS_SEPARATOR).next().unwrap_or_default()
-}
-
-/// Returns the clauses of `text` that are not in `printed`, or `None` if there are none. Adds them to `printed`.
-///
-/// The summary can put a heading before a condition's clause, as in "holding at 3: no data". If "no data" is already
-/// printed, only the heading is new.
-pub fn without_repeats<'a>(text: &'a str, printed: &mut Vec<&'a str>) -> Option<String> {
-    let mut new = Vec::new();
-    for clause in text.split_terminator("; ") {
-        let with_colon = format!(": {clause}");
-        if printed.iter().any(|old| *old == clause || old.ends_with(&with_colon)) {
-            continue;
-        }
-        let heading = printed
-            .iter()
-            .find_map(|old| clause.strip_suffix(*old)?.strip_suffix(": "));
-        new.push(heading.unwrap_or(clause));
-    }
-    printed.extend(text.split_terminator("; "));
-    (!new.is_empty()).then(|| new.join("; "))
 }
 
 impl MembershipStatus {

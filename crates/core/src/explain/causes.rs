@@ -11,6 +11,9 @@ use crate::{Cause, Finding, Measured, Reading, Replicas};
 /// the status.
 const LONGEST_SELECTOR: usize = 100;
 
+/// The default lookback of Prometheus.
+const LOOKBACK: SignedDuration = SignedDuration::from_mins(5);
+
 /// The remedy for pods that stay unready.
 const FIND_CAUSE: &str = "find the cause with kubectl describe pod, or set dataChecks: Disabled if they are unready on \
     purpose";
@@ -198,7 +201,15 @@ pub fn cause(cause: &Cause) -> String {
                 "the samples of {} do not fill the query's range, so it may read low",
                 short(selector)
             ),
-            &format!("when Prometheus has {} of samples", span(*range)),
+            &format!(
+                "when Prometheus has {} of samples{}",
+                span(*range),
+                if *range > LOOKBACK {
+                    " (a subquery needs its range plus the lookback)"
+                } else {
+                    ""
+                }
+            ),
         ),
         Cause::CountedTwice {
             selector,
@@ -323,9 +334,14 @@ fn pods(count: Replicas) -> String {
     format!("{count} of the target's pods")
 }
 
+/// Leaves out the last matchers of a long selector. Cuts only a text that has none.
 fn short(text: &str) -> String {
-    match text.char_indices().nth(LONGEST_SELECTOR) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
+    let Some((end, _)) = text.char_indices().nth(LONGEST_SELECTOR) else {
+        return text.to_owned();
+    };
+    let start = &text[..end];
+    match start.rfind("\",").map(|quote| quote + 1).or_else(|| start.find('{')) {
+        Some(last) => format!("{}...}}", &start[..=last]),
+        None => format!("{start}..."),
     }
 }

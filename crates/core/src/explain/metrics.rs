@@ -115,7 +115,7 @@ pub fn metrics(decision: &Decision) -> String {
     match decision.trail.asked {
         // Omit "blocks scaling down": without a usable metric, scaling up is blocked too.
         Asked::Unread { .. } => join(decision.metrics().map(|step| match step.part {
-            Part::BlocksShrink { since } => format!("{}, since {}", unusable(decision, step), time(since)),
+            Part::BlocksShrink { since } => format!("{}; unusable since {}", unusable(decision, step), time(since)),
             Part::Counts | Part::AssumedZero | Part::Ignored => metric_of(decision, step),
         })),
         Asked::Nothing | Asked::Disabled | Asked::Merged { .. } => {

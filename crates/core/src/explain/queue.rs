@@ -23,12 +23,23 @@ pub(super) fn load(load: &QueueLoad) -> String {
         return format!("{jobs}; their duration is unknown, so each gets a slot");
     };
     let assumed = if load.is_duration_assumed { "an assumed " } else { "" };
+    // Rounding 1.04 slots to 1 would contradict the two replicas that they need.
+    let mut needed = load.slots;
+    if needed > ONE {
+        let tenth = Quantity::from_millis(100).nanos();
+        let step = if needed < Quantity::from_units(100) {
+            tenth
+        } else {
+            ONE.nanos()
+        };
+        needed = Quantity::from_nanos(needed.nanos().saturating_add(step - 1) / step * step);
+    }
     let each = format!("{assumed}{}", number(seconds));
     if seconds >= Quantity::from_units(load.policy.drain.get().into()) {
-        let slots = number(load.slots);
+        let slots = number(needed);
         return format!("{jobs}; at {each} s each, longer than drainSeconds, each needs its own slot ({slots} in all)");
     }
-    let slots = counted(load.slots, "slot", "slots");
+    let slots = counted(needed, "slot", "slots");
     format!("{jobs}; at {each} s each, they need {slots}")
 }
 

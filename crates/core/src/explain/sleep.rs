@@ -28,10 +28,7 @@ pub(super) fn summary(decision: &Decision) -> Option<String> {
             reason(decision)?
         ),
         Asked::Merged { .. } | Asked::Nothing | Asked::Disabled => {
-            format!(
-                "asleep since {since}: {}; only mode: Paused keeps it at 0",
-                metrics(decision)
-            )
+            format!("asleep since {since}: {}", metrics(decision))
         }
     })
 }
@@ -53,6 +50,19 @@ pub(super) fn idle(decision: &Decision) -> Option<String> {
         return None;
     }
     Some(format!("scaling to zero, no work since {}", time(sleep.idle_since?)))
+}
+
+/// Names the metric whose work keeps the last replica of a target that may scale to zero. A queue names its jobs itself.
+pub(super) fn work(decision: &Decision) -> Option<String> {
+    let step = decision.winner()?;
+    let above = step.target?.activation()?;
+    let is_last = decision.current.get() == 1 && decision.change().is_none();
+    (is_last && step.queue.is_none() && step.reading.value()? > above).then(|| {
+        format!(
+            "it scales to zero only once metric {} has fallen to {above}",
+            step.metric
+        )
+    })
 }
 
 /// Explains why the last replica stays although there is no work and `minReplicas` is 0.

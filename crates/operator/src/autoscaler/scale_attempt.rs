@@ -27,6 +27,8 @@ pub(crate) struct ScaleAttempt {
     pub why: String,
     /// The entry for the list of decisions in the status.
     pub line: String,
+    /// The cause for the change log in the status.
+    pub cause: String,
 }
 
 impl ScaleAttempt {
@@ -96,6 +98,7 @@ mod tests {
             at: at(0),
             why: String::new(),
             line: String::new(),
+            cause: String::new(),
         };
         let change = Change {
             from,

@@ -9,6 +9,7 @@ use futures::future::{Either, select};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use super::state::Explanation;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
@@ -129,15 +130,17 @@ async fn reconcile_members(context: &Context, autoscaler: &mut Autoscaler) {
 }
 
 /// Explains the decision that membership operations follow.
-fn explanation_of(acted: &Acted) -> Option<String> {
+fn explanation_of(acted: &Acted) -> Option<Explanation> {
     let decided = acted.decided()?;
     let decision = decided.free.as_deref().unwrap_or(&decided.decision);
-    match decision.change() {
-        Some(_) => Some(explain::why(decision, decision.desired)),
+    let text = match decision.change() {
+        Some(_) => explain::why(decision, decision.desired),
         // A metric or a limit that holds the count does not explain the write of an operation that has already begun.
-        None if explain::blocking(decision).is_some() => None,
-        None => explain::reason(decision),
-    }
+        None if explain::blocking(decision).is_some() => return None,
+        None => explain::reason(decision)?,
+    };
+    let cause = explain::decider(decision);
+    Some(Explanation { text, cause })
 }
 
 /// Describes the metric that recommends the most members.

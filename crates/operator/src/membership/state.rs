@@ -25,6 +25,7 @@ use autoscaler_core::membership::{Operation, World};
 use autoscaler_member_client::Pod;
 use jiff::Timestamp;
 
+pub(crate) use self::evaluation::Explanation;
 use self::evaluation::LastEvaluation;
 pub(crate) use self::execution::Execution;
 use self::intent::Intent;
@@ -133,8 +134,8 @@ impl MembershipState {
     }
 
     /// Records the result of a new evaluation, and applies the annotations `retry` and `forget`.
-    pub(crate) fn record_evaluation(&mut self, snapshot: &Snapshot, intent: Intent, explanation: Option<String>) {
-        self.evaluation.explanation = explanation.map(Into::into);
+    pub(crate) fn record_evaluation(&mut self, snapshot: &Snapshot, intent: Intent, explanation: Option<Explanation>) {
+        self.evaluation.explanation = explanation.map(Box::new);
         if intent.is_stopped() && !self.current.is_busy() {
             // Cooldowns and stabilization windows restart when scaling resumes (R14). Drop the goal of earlier
             // operations, because continuing toward it would bypass them (M20).

@@ -7,7 +7,7 @@ mod planning;
 pub(super) mod resets;
 
 use autoscaler_api::conditions::{clip, reason};
-use autoscaler_api::status::{MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_TARGETS, Summary};
+use autoscaler_api::status::{LoggedChange, MAX_DECISION, MAX_DECISIONS, MAX_METRIC_REASON, MAX_TARGETS, Summary};
 use autoscaler_api::{MetricStatus, Mode, Status};
 use autoscaler_core::decision::{MetricStep, Part};
 use autoscaler_core::history::Readiness;
@@ -21,6 +21,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use crate::act::{Acted, Effect};
 use crate::autoscaler::Autoscaler;
 use crate::autoscaler::memory::Memory;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 use crate::busy_pods::status::set_busy_pods;
 use crate::evaluate::blocked::Blocked;
 use crate::evaluate::decided::Decided;
@@ -107,13 +108,9 @@ fn remember(status: &mut Status, memory: &Memory) {
 /// Adds the result of the last membership check to the status, and renders the summary.
 fn add_members(status: &mut Status, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
     set_membership(status, autoscaler, now);
-    if let Some(line) = autoscaler
-        .membership
-        .report
-        .as_deref()
-        .and_then(|report| report.line.clone())
-    {
-        status.decisions = newest(status.decisions.drain(..).chain([line]).collect());
+    let report = autoscaler.membership.report.as_deref();
+    if let Some(write) = report.and_then(|report| report.scaled.as_deref()) {
+        record_write(status, write);
         status.last_scale_time = Some(time(now));
         status.current_replicas = autoscaler.memory.history.last_replicas.map(Replicas::as_i32);
     }
@@ -126,11 +123,12 @@ fn add_members(status: &mut Status, summary: Option<Summary>, autoscaler: &Autos
 fn decided_status(memory: &Memory, stored: &Status, decided: &Decided, effect: &Effect) -> Status {
     let decision = &decided.decision;
     let scaled = matches!(effect, Effect::Scaled { .. }) || memory.confirmed.is_some();
-    Status {
+    let mut status = Status {
+        change_log: stored.change_log.clone(),
         conditions: stored.conditions.clone(),
         current_metrics: decision.metrics().map(|step| metric(decided, step)).collect(),
         current_replicas: Some(decision.current.as_i32()),
-        decisions: decisions(memory, stored, decided, effect),
+        decisions: stored.decisions.clone(),
         desired_replicas: Some(decision.desired.as_i32()),
         last_scale_time: if scaled {
             Some(time(decision.at))
@@ -145,7 +143,9 @@ fn decided_status(memory: &Memory, stored: &Status, decided: &Decided, effect: &
             .map(time),
         targets: Some(clip(explain::targets(decision), MAX_TARGETS)),
         ..Status::default()
-    }
+    };
+    record_changes(&mut status, memory, stored, decided, effect);
+    status
 }
 
 /// Builds the status when no decision is possible. Keeps past decisions, and clears the metrics. A paused autoscaler
@@ -305,35 +305,49 @@ fn unprobeable(seen: &Seen, step: &MetricStep) -> Option<String> {
     }
 }
 
-/// Returns `status.decisions`: one line for each of the most recent replica changes.
-fn decisions(memory: &Memory, stored: &Status, decided: &Decided, effect: &Effect) -> Vec<String> {
-    let mut lines = stored.decisions.clone();
+/// Records the changes of the replica count that an evaluation has found or made.
+fn record_changes(status: &mut Status, memory: &Memory, stored: &Status, decided: &Decided, effect: &Effect) {
     let decision = &decided.decision;
+    let change = |from, to, cause| LoggedChange::new(decision.at, from, to, cause);
     if let Some(foreign) = decision.trail.foreign_change {
         let by = decided.seen.target.last_set_by.as_deref();
-        lines.push(match resets::warning(decided) {
+        let line = match resets::warning(decided) {
             Some(why) => explain::line(foreign, decision.at, " by another writer", &why),
             None => explain::foreign_change(foreign, decision.at, by),
-        });
+        };
+        record(
+            status,
+            line,
+            change(foreign.from, foreign.to, explain::another_writer(by)),
+        );
     }
-    lines.extend(memory.confirmed.iter().map(|attempt| attempt.line.clone()));
-    let is_new_dry_run_change = decided.seen.mode == Mode::DryRun
-        && decision.change().is_some()
-        && stored.desired_replicas != Some(decision.desired.as_i32());
-    if is_new_dry_run_change {
-        lines.push(explain::change_of_dry_run(decision));
+    if let Some(write) = &memory.confirmed {
+        record_write(status, write);
     }
-    if let Effect::Scaled { from: _, to } = effect {
-        lines.push(explain::change(decision, *to));
+    if decided.seen.mode == Mode::DryRun
+        && let Some((from, to)) = decision.change()
+        && stored.desired_replicas != Some(to.as_i32())
+    {
+        let cause = format!("{} (dry run)", explain::decider(decision));
+        record(status, explain::change_of_dry_run(decision), change(from, to, cause));
     }
-    newest(lines)
+    if let Effect::Scaled { from, to } = *effect {
+        let cause = explain::decider(decision);
+        record(status, explain::change(decision, to), change(from, to, cause));
+    }
 }
 
-/// Keeps the newest lines, and clips them to the limits of the schema.
-fn newest(mut lines: Vec<String>) -> Vec<String> {
-    let surplus = lines.len().saturating_sub(MAX_DECISIONS);
-    lines.drain(..surplus);
-    lines.into_iter().map(|line| clip(line, MAX_DECISION)).collect()
+fn record_write(status: &mut Status, write: &ScaleAttempt) {
+    let change = LoggedChange::new(write.at, write.from, write.to, write.cause.clone());
+    record(status, write.line.clone(), change);
+}
+
+/// Adds a change to `status.changeLog`, and its `line` to `status.decisions`, within the limits of the schema.
+fn record(status: &mut Status, line: String, change: LoggedChange) {
+    status.change_log.get_or_insert_default().record(change);
+    status.decisions.push(clip(line, MAX_DECISION));
+    let surplus = status.decisions.len().saturating_sub(MAX_DECISIONS);
+    status.decisions.drain(..surplus);
 }
 
 fn time(at: Timestamp) -> Time {

@@ -261,3 +261,61 @@ fn r32_target_with_min_replicas_0_gets_one_replica_when_its_off_period_ends() {
     assert_eq!(decision.desired.get(), 1);
     insta::assert_snapshot!(explain::summary(&decision));
 }
+
+#[test]
+fn change_is_attributed_to_the_metric_the_forecast_the_schedule_or_the_bound_that_causes_it() {
+    let cases = [
+        ("metric load", once(&policy(), 2, fresh("900"), &plain())),
+        ("metric load", once(&policy(), 2, fresh("9000"), &plain())),
+        (
+            "metric load",
+            once(&policy(), 2, fresh("900"), &scheduled(Some(4), None, 0)),
+        ),
+        (
+            "metric load",
+            once(&policy(), 2, fresh("900"), &scheduled(None, Some(4), 0)),
+        ),
+        (
+            "metric load",
+            once(&policy(), 8, fresh("100"), &scheduled(Some(4), None, 0)),
+        ),
+        ("metric load", asleep(&from_zero(), fresh("250"), &plain())),
+        (
+            "forecast of metric load",
+            once(&policy(), 5, fresh("520"), &expecting("520", "310", "25")),
+        ),
+        (
+            "schedule event",
+            once(&policy(), 2, fresh("200"), &scheduled(Some(8), None, 0)),
+        ),
+        (
+            "schedule event",
+            once(&policy(), 5, fresh("900"), &scheduled(None, Some(3), 0)),
+        ),
+        (
+            "schedule event",
+            once(&policy(), 5, failed(), &scheduled(None, Some(0), 0)),
+        ),
+        (
+            "end of a schedule",
+            asleep(&policy(), failed(), &scheduled(None, Some(0), 600)),
+        ),
+        ("maxReplicas", once(&policy(), 12, fresh("1200"), &plain())),
+    ];
+    for (expected, decision) in cases {
+        assert!(decision.change().is_some());
+        assert_eq!(explain::decider(&decision), expected, "{}", explain::summary(&decision));
+    }
+}
+
+#[test]
+fn summary_of_a_delayed_change_names_a_count_within_the_bounds() {
+    let mut policy = policy();
+    policy.bounds = Bounds::new(Replicas::new(2), Replicas::new(10)).unwrap();
+    policy.scale_down.policies = vec![RatePolicy::pods(1, 60)];
+    let summary = explain::summary(&once(&policy, 7, fresh("100"), &plain()));
+    assert!(
+        summary.starts_with("scaling down from 7 to 6 instead of 2: "),
+        "{summary}"
+    );
+}

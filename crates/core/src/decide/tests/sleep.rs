@@ -270,7 +270,7 @@ fn r25_summary_at_zero_replicas_names_the_metric_and_its_state() {
         }
     };
     let since = explain::time(at(-60));
-    assert_mentions(unprobed("0"), &[&since, "load: 0", "above 0", "mode: Paused"]);
+    assert_mentions(unprobed("0"), &[&since, "load: 0", "above 0"]);
     assert_mentions(unprobed("25"), &["0 to 3", "load: 25", "activationValue (0)"]);
     assert_mentions(
         Reading::Failed(Failure::of(FailureClass::Unreachable)),
@@ -292,6 +292,7 @@ fn r25_summary_explains_why_a_target_sleeps_wakes_or_keeps_its_last_replica() {
         summary(1, fresh("0"), true, settled(1)),
         summary(1, fresh("0"), true, idle(1)),
         summary(1, fresh("0"), false, idle(1)),
+        summary(1, fresh("10"), true, settled(1)),
     ];
     insta::assert_snapshot!(summaries.join("\n"));
 }

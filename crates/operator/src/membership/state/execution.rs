@@ -14,6 +14,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::client_move::ClientMove;
+use super::evaluation::{Explanation, UNKNOWN_CAUSE};
 use super::operation::CurrentOperation;
 use super::pod_start::FirstStart;
 use crate::membership::profiles::{CheckedProfile, ProfileError};
@@ -45,7 +46,7 @@ pub(crate) struct Execution {
     pub lookahead: Option<Box<Operation>>,
     pub first_start: FirstStart,
     /// The explanation of the decision that began the operation. A new leader does not have it.
-    pub explanation: Option<Box<str>>,
+    pub explanation: Option<Box<Explanation>>,
 }
 
 impl Execution {
@@ -145,7 +146,7 @@ impl Execution {
 
     /// Explains a scale write of `operation`: the decision that led to it, and what the member does. `latest`
     /// explains the latest decision.
-    pub(crate) fn explain_scale_write(&self, operation: &Operation, latest: Option<&str>) -> String {
+    pub(crate) fn explain_scale_write(&self, operation: &Operation, latest: Option<&Explanation>) -> Explanation {
         // A withdrawal follows the latest decision, not the one that began the join.
         let explanation = match self.explanation.as_deref() {
             Some(explanation) if operation.work != Work::Join(Join::Withdrawing) => Some(explanation),
@@ -155,8 +156,14 @@ impl Execution {
         };
         let doing = explain::operation(operation);
         match explanation {
-            Some(explanation) => format!("{explanation}; {doing}"),
-            None => doing,
+            Some(Explanation { text, cause }) => Explanation {
+                text: format!("{text}; {doing}"),
+                cause: cause.clone(),
+            },
+            None => Explanation {
+                text: doing,
+                cause: UNKNOWN_CAUSE.to_owned(),
+            },
         }
     }
 

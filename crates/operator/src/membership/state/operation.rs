@@ -8,6 +8,7 @@ use autoscaler_core::membership::{Join, Leave, Member, Operation, Work};
 use autoscaler_core::observation::Leaver;
 use jiff::Timestamp;
 
+use super::evaluation::UNKNOWN_CAUSE;
 use crate::autoscaler::scale_attempt::ScaleAttempt;
 
 /// The operation in memory, which is at least as new as the one in the status.
@@ -120,6 +121,7 @@ impl CurrentOperation {
             at: now,
             line: format!("{}: {from} -> {to}: {why}", whole_seconds(now)),
             why,
+            cause: UNKNOWN_CAUSE.to_owned(),
         })
     }
 }

@@ -3,6 +3,7 @@
 use autoscaler_api::conditions::Verdict;
 
 use crate::api_server::events::EventNote;
+use crate::autoscaler::scale_attempt::ScaleAttempt;
 
 /// The output of one membership check for the status, the log and Kubernetes events. Only `steps/report.rs` builds it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,8 +16,8 @@ pub(crate) struct MembershipReport {
     pub doing: Option<String>,
     /// The events that have not been sent yet.
     pub events: Vec<EventNote>,
-    /// The entry for the list of decisions, if the check changed the replicas.
-    pub line: Option<String>,
+    /// The scale write, if the check changed the replicas.
+    pub scaled: Option<Box<ScaleAttempt>>,
     /// The warnings about pod settings that `healthy` includes.
     pub pod_warnings: Vec<String>,
     /// The API server's error, if it has rejected the scale write at least twice in a row.

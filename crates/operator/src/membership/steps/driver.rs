@@ -54,7 +54,7 @@ async fn check_if_due(context: &Context, parts: &mut MembershipParts<'_>) {
     parts.membership.checks.due = None;
     // The status already lists the last check's change of the replicas.
     if let Some(report) = &mut parts.membership.report {
-        report.line = None;
+        report.scaled = None;
     }
     let has_membership = parts.snapshot.spec().map(|spec| spec.membership.is_some());
     match &parts.membership.current {

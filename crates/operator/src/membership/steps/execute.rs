@@ -24,6 +24,7 @@ use super::{aborts, conditions, finalizer, gates, move_clients, rebalance, waits
 use crate::api_server::events::EventNote;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::context::Context;
+use crate::membership::state::Explanation;
 use crate::membership::state::MembershipState;
 use crate::membership::state::backlog::SAMPLE_INTERVAL;
 use crate::membership::state::intent::Intent;
@@ -332,7 +333,7 @@ fn record_scale_write(
     let event = Event::Replied(written.reply());
     current.set(check.profile.compiled.advance(operation, &event, None, at).operation);
     let is_repeated = execution.record_scale_write(matches!(written, ScaleWrite::Refused(_)));
-    let why = execution.explain_scale_write(operation, evaluation.explanation.as_deref());
+    let Explanation { text: why, cause } = execution.explain_scale_write(operation, evaluation.explanation.as_deref());
     let attempt = ScaleAttempt {
         target_uid: check.live.target.uid.clone(),
         taken_from: None,
@@ -341,6 +342,7 @@ fn record_scale_write(
         at,
         line: format!("{}: {from} -> {to}: {why}", whole_seconds(at)),
         why,
+        cause,
     };
     match written {
         ScaleWrite::Written(to) if to != from => {

@@ -130,13 +130,13 @@ pub(super) fn of_unreadable(why: &str) -> MembershipReport {
 
 fn build(healthy: Verdict, activity: Activity, event: Option<EventNote>, outcome: Option<Outcome>) -> MembershipReport {
     let mut events = Vec::from_iter(event);
-    let (mut line, mut refused) = (None, None);
+    let (mut scaled, mut refused) = (None, None);
     let Activity { stable, doing } = match outcome {
         None | Some(Outcome::Sent) => activity,
         Some(Outcome::NotStarted(why)) => activity.and(why),
         Some(Outcome::Scaled(write)) => {
             events.push(EventNote::rescaled(write.from, write.to, &write.why));
-            line = Some(write.line);
+            scaled = Some(Box::new(write));
             activity
         }
         Some(Outcome::Refused { why, is_repeated }) => {
@@ -165,7 +165,7 @@ fn build(healthy: Verdict, activity: Activity, event: Option<EventNote>, outcome
         stable,
         doing,
         events,
-        line,
+        scaled,
         pod_warnings: Vec::new(),
         refused,
     }

@@ -50,6 +50,8 @@ async fn decision_names_the_value_that_began_the_leave_although_the_load_has_ret
     }
     let line = cluster.object()["status"]["decisions"][0].to_string();
     assert!(line.contains("3 -> 2: metric load: 50 per replica"), "{line}");
+    let log = cluster.autoscaler.status.newest().change_log.unwrap().changes();
+    assert_eq!((log[0].from, log[0].to, log[0].cause.as_str()), (3, 2, "metric load"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -183,7 +183,9 @@ fn dry_run_records_the_same_change_only_once() {
     assert_eq!(status.decisions.len(), 1);
     autoscaler.status.accept(&status, String::new());
     let again = held(decided(&mut autoscaler, fresh("600"), at(16)));
-    assert_eq!(after(&autoscaler, &again, at(16)).decisions.len(), 1);
+    let next = after(&autoscaler, &again, at(16));
+    assert_eq!((next.decisions.len(), &next.change_log), (1, &status.change_log));
+    assert_eq!(next.change_log.unwrap().changes()[0].cause, "metric load (dry run)");
 }
 
 #[test]
@@ -197,6 +199,8 @@ fn change_by_another_writer_is_recorded_with_the_writers_name() {
         status.decisions,
         [explain::foreign_change(Rescale { from, to }, at(1), Some("kubectl"))]
     );
+    let logged = LoggedChange::new(at(1), from, to, "another writer (kubectl)".to_owned());
+    assert_eq!(status.change_log.unwrap().changes(), [logged]);
 }
 
 #[rstest]

@@ -3,6 +3,7 @@
 use autoscaler_core::{Evidence, Failure, FailureClass, Measured, Observation, Policy, Reading, Replicas};
 
 use super::TestCluster;
+use crate::membership::state::Explanation;
 use crate::membership::state::intent::Intent;
 
 /// Returns a reading that recommends this many members.
@@ -71,10 +72,10 @@ impl TestCluster {
         let (decision, free) = (decide(policy), at_any_pace.as_ref().map(decide));
         autoscaler.memory.history = decision.history.clone();
         let intent = Intent::undecided(&autoscaler.snapshot, &autoscaler.spec, now).decided(&decision, free.as_ref());
-        autoscaler.membership.record_evaluation(
-            &autoscaler.snapshot,
-            intent,
-            autoscaler_core::explain::reason(&decision),
-        );
+        let cause = autoscaler_core::explain::decider(&decision);
+        let explanation = autoscaler_core::explain::reason(&decision).map(|text| Explanation { text, cause });
+        autoscaler
+            .membership
+            .record_evaluation(&autoscaler.snapshot, intent, explanation);
     }
 }
