@@ -85,7 +85,7 @@ pub fn decide(policy: &Policy, observation: &Observation, history: &History, now
     let bounded = pipeline.bound(wanted);
     let is_idle = pipeline.update_idle_timer();
     // 4. Request a probe before acting on unchecked data.
-    if pipeline.must_probe_first(history, recommended, wanted, bounded, is_idle) {
+    if pipeline.must_probe_first(history, wanted, bounded, is_idle) {
         return pipeline.request_probe(history, checked);
     }
     // 5. Stabilize it.

@@ -136,6 +136,8 @@ pub enum Cause {
         /// The query's lookback.
         look_back: SignedDuration,
     },
+    /// A response has a warning, so an empty result does not show that there are no series (R3).
+    EmptyWithWarning,
     /// An empty result counts as 0, but no `up` series shows whether the sender of the series has failed (R4).
     UnknownSender {
         /// The selector.
@@ -218,7 +220,7 @@ pub enum Cause {
         /// The most pods that may lack data.
         count: Replicas,
     },
-    /// Pods that supply the series are new or have restarted, so a rate lacks their first requests (R2).
+    /// Pods that supply the series are new, have restarted or are gone, so a rate lacks some of their requests (R2).
     NewPods {
         /// The share of the load that the result is assumed to lack, in percent.
         percent: u32,
@@ -366,7 +368,7 @@ impl Cause {
             | Self::OnlyDefault { .. }
             | Self::TargetDown { .. }
             | Self::BackendDown { pods: None, .. } => (Holds(Lack::Series), FaultAfter(FAULT_DELAY)),
-            Self::ProbeFailed(_) | Self::ShortRange { .. } => (Holds(Lack::Samples), Fault),
+            Self::ProbeFailed(_) | Self::ShortRange { .. } | Self::EmptyWithWarning => (Holds(Lack::Samples), Fault),
             Self::TooFewSamples { .. } => (Holds(Lack::Samples), FaultAfter(LONGEST_WAIT)),
             Self::LateSamples { result: None, .. } => (Holds(Lack::Samples), Note),
             Self::RangeNotFull { range, .. } | Self::SourceUnproven { look_back: range } => {
@@ -423,7 +425,7 @@ impl Cause {
         self.classify().0
     }
 
-    /// Returns whether a range may have too few samples, so that an empty result does not show absent series (R41).
+    /// Returns whether samples may be lacking, so that an empty result does not show absent series (R3, R41).
     pub(crate) const fn may_lack_samples(&self) -> bool {
         matches!(self.effect(), Effect::Holds(Lack::Samples))
     }

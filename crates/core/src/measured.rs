@@ -62,6 +62,17 @@ impl Measured {
         self.causes.push(cause);
     }
 
+    /// Records that a response had a warning. A Fresh reading becomes Partial, and an empty one proves nothing (R3).
+    pub fn warn(&mut self) {
+        if let Reading::Missing { source_proven } | Reading::NotANumber { source_proven } = &mut self.reading {
+            *source_proven = false;
+        }
+        if matches!(self.reading, Reading::Missing { .. }) {
+            self.causes.push(Cause::EmptyWithWarning);
+        }
+        self.reading = self.reading.clone().warned();
+    }
+
     /// Returns the first cause that makes the result incomplete.
     pub fn loss(&self) -> Option<&Cause> {
         let mut causes = self.causes.iter();

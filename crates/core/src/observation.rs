@@ -10,6 +10,7 @@ use crate::{History, Measured, Replicas, Rollout, Seconds, Standing, Startup};
 
 /// Everything that a decision reads, apart from the policy and the history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Observation {
     /// The value of `spec.replicas` in the target's scale subresource. All ratios are based on it.
     pub replicas: Replicas,
@@ -17,6 +18,8 @@ pub struct Observation {
     pub ready: Option<Replicas>,
     /// How far the replicas have started. Without it, all are assumed to have.
     pub startup: Option<Startup>,
+    /// Whether most pods have been failing for two minutes, and a query may lack their load (R2).
+    pub has_outage: bool,
     /// The target's pods, if any metric is evaluated per pod.
     pub pods: Option<Vec<Pod>>,
     /// The state of the pods, with `spec.busyPods`. Only a decision to scale down needs it (R34).

@@ -44,6 +44,7 @@ pub(crate) async fn read_all<'a>(
     target.observation.metrics = answers;
     target.observation.would_wake = spec.is_trusted_to_wake.then_some(true);
     target.observation.has_invalid_pause = spec.has_invalid_pause;
+    target.observation.has_outage = target.readiness_loss.is_outage() && spec.lock_look_back().is_some();
     let mut results = Results {
         spec,
         target,
@@ -153,7 +154,7 @@ fn guess_reasons(results: &mut Results<'_>, memory: &mut Memory) {
             continue;
         };
         let text = metric.query.shared_text();
-        let holds = metric.checks.when_missing.unwrap_or_default() == WhenMissing::Hold;
+        let holds = metric.checks.when_missing.unwrap_or_default() == WhenMissing::Hold && result.loss().is_none();
         match result.reading {
             Reading::Missing { .. } if holds && had_value.contains(&text) => result.causes.push(Cause::SeriesEnded),
             Reading::Missing { .. } if holds && is_starting => result.causes.push(Cause::NoReadyPod),

@@ -41,15 +41,16 @@ pub struct Probes<'a> {
 impl<'a> Probes<'a> {
     /// Evaluates the query, and runs the checks of every evaluation. `pods` are the target's, for `perPod`.
     pub fn measure(&self, pods: &BTreeSet<String>, is_warned: bool, context: &ProbeContext) -> Measured {
-        let mut result = self.evaluate(self.series, self.at, pods);
+        let result = self.evaluate(self.series, self.at, pods);
         let has_only_others =
             matches!(result.reading, Reading::Missing { .. }) && self.metric.query.finds_any(self.series, self.at);
-        if is_warned {
-            result.reading = result.reading.warned();
-        }
         let may_be_zero = !(is_warned || has_only_others && context.is_checked);
         let checked = checks::after_query(self, self.metric.planned.plan().ok(), result, may_be_zero, context);
-        at_once(checked)
+        let mut checked = at_once(checked);
+        if is_warned {
+            checked.warn();
+        }
+        checked
     }
 
     /// Runs the checks before a change of the replica count.
@@ -215,8 +216,14 @@ impl<'a> Store for Probes<'a> {
             (found.max_samples, found.min_samples) = (most(range, NOW), samples(range, NOW).min().unwrap_or_default());
             found.sparse_series = count(samples(range, NOW).filter(|samples| samples * 3 <= found.max_samples * 2));
             if is_fill_looked_at(range) {
-                found.max_samples_before = most(range, range).max(most(range, range + LOOKBACK_DELTA));
+                let (just_before, well_before) = (most(range, range), most(range, range + LOOKBACK_DELTA));
+                found.max_samples_before = just_before.max(well_before);
+                found.max_samples_in_gap = just_before.min(well_before);
             }
+        }
+        if leaf.rate_function.is_some() {
+            let has_begun = |it: &&&Series| it.instant(at).is_some() && it.instant(at - leaf.look_back).is_none();
+            found.begun_series = count(scope.iter().filter(has_begun));
         }
         Ok(found)
     }

@@ -193,6 +193,41 @@ fn least_percent(setup: &Setup, is_repeated: bool) -> u32 {
     }
 }
 
+/// Checks that the losses, each with its length and the pause after it in ticks, leave enough replicas.
+fn keeps_replicas(setup: &Setup, losses: &[(Loss, i32, i32)], needed: u32) -> Result<(), String> {
+    // A probe finds a resumed series only if it existed for about as long as the outage lasted.
+    let total: i32 = losses.iter().map(|(_, length, _)| length).sum();
+    let mut world = Monitored::new(setup, needed, minutes(20) + TICK * total * 2, true);
+    let least = (needed * least_percent(setup, losses.len() > 1)).div_ceil(100);
+    let mut end = minutes(6);
+    for &(loss, length, pause) in losses {
+        let mut length = TICK * length;
+        let mut pause = TICK * pause;
+        match loss {
+            Loss::AllSamplesStop => {
+                end += minutes(15);
+                pause += minutes(15);
+            }
+            Loss::StoreLosesItsPast => end += setup.delay,
+            Loss::Unready(_) => length = length.max(INTERVAL),
+            _ => {}
+        }
+        if end + length > minutes(6 + 300) {
+            break;
+        }
+        world.lose(loss, end, length);
+        end += length + pause;
+        if loss == Loss::StoreLosesItsPast {
+            break;
+        }
+    }
+
+    if world.run(end + minutes(15)).any(|replicas| replicas < least) {
+        return Err(world.summary);
+    }
+    Ok(())
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -215,39 +250,7 @@ proptest! {
         (setup, losses) in lossy(),
         needed in 2..=10_u32,
     ) {
-        // A probe finds a resumed series only if it existed for about as long as the outage lasted.
-        let total: i32 = losses.iter().map(|(_, length, _)| length).sum();
-        let mut world = Monitored::new(&setup, needed, minutes(20) + TICK * total * 2, true);
-        let least = (needed * least_percent(&setup, losses.len() > 1)).div_ceil(100);
-        let mut end = minutes(6);
-        for (loss, length, pause) in losses {
-            let mut length = TICK * length;
-            let mut pause = TICK * pause;
-            match loss {
-                Loss::AllSamplesStop => {
-                    end += minutes(15);
-                    pause += minutes(15);
-                }
-                Loss::StoreLosesItsPast => end += setup.delay,
-                // Late samples must not show unready pods together with another loss.
-                Loss::Unready(_) | Loss::CrashLoop(_) => {
-                    end += setup.delay;
-                    pause += setup.delay;
-                    length = length.max(INTERVAL);
-                }
-                _ => {}
-            }
-            if end + length > minutes(6 + 300) {
-                break;
-            }
-            world.lose(loss, end, length);
-            end += length + pause;
-            if loss == Loss::StoreLosesItsPast {
-                break;
-            }
-        }
-        let lowest = world.run(end + minutes(15)).min();
-        prop_assert!(lowest >= Some(least), "{lowest:?}");
+        keeps_replicas(&setup, &losses, needed).map_err(TestCaseError::fail)?;
     }
 }
 

@@ -274,6 +274,7 @@ fn cause_word(cause: &Cause) -> Option<&'static str> {
         Cause::RangeNotFull { .. } | Cause::TooFewSamples { .. } => Some("young-series"),
         Cause::SamplesStopped { .. } => Some("samples-stopped"),
         Cause::LateSamples { .. } => Some("late-samples"),
+        Cause::EmptyWithWarning => Some("warning"),
         _ => None,
     }
 }

@@ -6,11 +6,10 @@ use crate::{Decision, History, Measured, Quantity, Replicas};
 
 impl Pipeline<'_> {
     /// Returns whether the decision would rest on unchecked data. `stored` is the history before this decision.
-    /// `wanted` is `recommended` with the floor for unready pods, and `bounded` is `wanted` within the bounds.
+    /// `wanted` is the recommendation with the floor for unready pods, and `bounded` is `wanted` within the bounds.
     pub(super) fn must_probe_first(
         &self,
         stored: &History,
-        recommended: Replicas,
         wanted: Replicas,
         bounded: Replicas,
         is_idle: bool,
@@ -25,9 +24,10 @@ impl Pipeline<'_> {
         let is_learned = has_forecast && (wanted > bounded || self.trail.cap.is_some());
         // The window keeps a higher recommendation, which may come from the samples of removed pods (R2a).
         let may_be_doubled = wanted > self.limit_after_removal(stored);
-        // The unready pods of a long rollout can keep the count, and must not hide an outage (R18).
-        let would_change = bounded != self.base || recommended < wanted;
-        let matters = would_change || is_idle || counts_down_again || is_learned || may_be_doubled;
+        // An outage is reported even while a lagging result or a long rollout keeps the count.
+        let has_outage = self.observation.has_outage;
+        let matters =
+            bounded != self.base || has_outage || is_idle || counts_down_again || is_learned || may_be_doubled;
         let is_unverified = matters && self.observation.metrics.iter().any(|it| it.reading.is_unprobed());
         is_unverified || (is_idle && self.would_wake().is_none())
     }

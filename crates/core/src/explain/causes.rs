@@ -177,9 +177,10 @@ pub fn cause(cause: &Cause) -> String {
         ),
         Cause::NewPods { percent } => hold(
             &format!(
-                "the query lacks the first requests of new or restarted pods, and is assumed to read {percent} % too low"
+                "the query lacks some requests of new, restarted or removed pods, and is assumed to read {percent} % \
+                 too low"
             ),
-            "when their samples fill the query's range",
+            "when the query's range no longer includes that change",
         ),
         Cause::ResumedPods { count } => hold(
             &format!(
@@ -231,6 +232,10 @@ pub fn cause(cause: &Cause) -> String {
         Cause::NoScrapeTargets { look_back } => hold(
             "the source has no up series, so an idle target looks the same as lost data",
             &format!("when the source has had up series for {}", span(*look_back)),
+        ),
+        Cause::EmptyWithWarning => hold(
+            "the source warns that the result is incomplete",
+            "when the source responds without a warning",
         ),
         Cause::UnknownSender { selector } => format!(
             "no up series has the same job label as {}, so the process that sends it may have failed unnoticed: \

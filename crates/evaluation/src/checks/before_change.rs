@@ -15,7 +15,8 @@ pub(crate) async fn check(results: &mut Results<'_>, decision: &Decision, host: 
     let mut probes = Vec::new();
     for (index, metric, reading) in results.queries() {
         if reading.is_unprobed() {
-            let context = results.target.probe_context(metric, &decision.history);
+            let mut context = results.target.probe_context(metric, &decision.history);
+            context.window = spec.policy.scale_down.window.duration();
             let measured = results.target.observation.metrics[index].clone();
             probes.push(async move { (index, source.probe(metric, measured, &context).await) });
         }

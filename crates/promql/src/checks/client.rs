@@ -39,10 +39,14 @@ impl Prometheus {
         let other_pod = own
             .filter(|_| has_only_others)
             .and_then(|own| response.first_pod(own.labels));
+        let is_warned = response.warned;
         // The response may have left the budget, so it must not wait for the probes.
         drop(response);
         let probes = Probes::new(self, query, context, None, deadline);
         let mut checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;
+        if is_warned {
+            checked.warn();
+        }
         if query.has_unknown_series() && checked.reading.value().is_some() {
             checked.causes.extend(context.unready_within(query.look_back()));
         }

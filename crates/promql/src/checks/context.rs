@@ -1,7 +1,7 @@
 //! The settings and replica counts that the data checks need.
 
 use autoscaler_core::history::ReadinessLoss;
-use autoscaler_core::{Cause, FAULT_DELAY, History, Reading, Replicas, WhenMissing, WhenNan};
+use autoscaler_core::{Cause, History, Reading, Replicas, WhenMissing, WhenNan};
 use jiff::{SignedDuration, Timestamp};
 
 use super::KnownPods;
@@ -37,6 +37,8 @@ pub struct ProbeContext {
     pub has_lock: bool,
     /// The evaluation interval, which an advised range must cover.
     pub interval: SignedDuration,
+    /// The scale-down stabilization window.
+    pub window: SignedDuration,
     /// Whether to report a range that is much too long (R42). False for a queue, and with `spec.membership`.
     pub reports_long_range: bool,
     /// The namespace of the target.
@@ -65,6 +67,7 @@ impl ProbeContext {
             can_estimate: false,
             has_lock: false,
             interval: SignedDuration::ZERO,
+            window: SignedDuration::MAX,
             reports_long_range: false,
             namespace: String::new(),
             pod_names: None,
@@ -111,8 +114,8 @@ pub struct Workload {
     /// The number of pods that were just removed while other pods lacked data. The removed pods may still be scraped,
     /// so they are subtracted from the pods with data. Otherwise they would hide the missing ones.
     pub stopping: Replicas,
-    /// Whether some metric has lacked data for [`FAULT_DELAY`] without a break.
-    pub has_lasting_loss: bool,
+    /// The longest time for which a metric has lacked data without a break, if any did at the last evaluation.
+    pub loss_for: Option<SignedDuration>,
     /// Whether replicas were added within the lookback.
     pub has_scaled_up: bool,
     /// Whether replicas were removed within the last six minutes.
@@ -137,10 +140,10 @@ impl Workload {
                 .get()
                 .saturating_sub(replicas.get()),
         );
-        let mut losses = history.estimated_since.values().chain(history.not_fresh_since.values());
+        let losses = history.estimated_since.values().chain(history.not_fresh_since.values());
         Self {
             replicas,
-            has_lasting_loss: losses.any(|since| now.duration_since(*since) >= FAULT_DELAY),
+            loss_for: losses.map(|since| now.duration_since(*since)).max(),
             stopping: if history.estimated_since.is_empty() {
                 Replicas::ZERO
             } else {

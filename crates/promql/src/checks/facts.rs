@@ -84,16 +84,25 @@ pub struct Range {
     pub sparse_series: u64,
     /// The most samples that one series had in an earlier range.
     pub max_samples_before: u64,
+    /// The same count for the emptier of the two earlier ranges.
+    pub max_samples_in_gap: u64,
     /// The most samples that one series has in the last five minutes.
     pub max_samples_5m: u64,
     /// The number of series one lookback ago.
     pub series_before: u64,
+    /// The number of current series of a rate that did not exist then.
+    pub begun_series: u64,
 }
 
 impl Range {
     /// Returns whether some series lacks more than one sample of a full range.
     pub(super) fn is_uneven(&self) -> bool {
         self.min_samples.saturating_add(1) < self.max_samples.max(self.max_samples_before)
+    }
+
+    /// Returns whether an earlier range had a gap. The counts then do not show how many samples fill a range.
+    pub(super) fn follows_gap(&self) -> bool {
+        self.max_samples_in_gap.saturating_add(1) < self.max_samples.max(self.max_samples_before)
     }
 }
 

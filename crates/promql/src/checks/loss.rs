@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Failure, Replicas};
+use autoscaler_core::{Cause, FAULT_DELAY, Failure, Replicas};
 use futures::future::try_join_all;
 
 use super::facts::{PodSeries, Range, ScrapeTarget, Scrapes};
@@ -22,6 +22,12 @@ pub(super) async fn find<S: Store>(
     let suppliers = find_lost_suppliers(store, selectors, is_total, context).await?;
     if suppliers.as_ref().is_some_and(|cause| cause.missing_pods().is_none()) {
         return Ok(suppliers);
+    }
+    if context.workload.loss_for.is_some()
+        && let Some(returning) = selectors.iter().find(|it| it.may_be_returning())
+    {
+        let selector = returning.leaf.name();
+        return Ok(Some(Cause::TooFewSamples { selector }));
     }
     let replicas = (is_total && context.can_estimate).then_some(context.workload.replicas);
     let other = find_short_range(store, selectors, replicas).await?;
@@ -125,7 +131,7 @@ pub(super) async fn find_selector_loss<S: Store>(
         return Ok(Some(Cause::ChangingPods { count }));
     }
     // In a long rollout or a drain of nodes, some pod always lacks data, but each only briefly.
-    if workload.has_lasting_loss && store.new_suppliers(scope, NEW_FOR).await? >= count.get().into() {
+    if workload.loss_for >= Some(FAULT_DELAY) && store.new_suppliers(scope, NEW_FOR).await? >= count.get().into() {
         return Ok(Some(Cause::ChangingPods { count }));
     }
     Ok(lacking)
@@ -304,7 +310,7 @@ async fn coverage<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
             return Ok(Coverage::Short);
         }
     }
-    if !range.is_uneven() {
+    if !range.is_uneven() && !range.follows_gap() {
         return Ok(Coverage::Full);
     }
     let series = range.series;

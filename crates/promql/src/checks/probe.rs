@@ -258,6 +258,14 @@ impl Probe<'_> {
             };
             rows.push(row("series_before", &self.by("count", &[], &before)));
         }
+        if leaf.rate_function.is_some() {
+            let begun = format!(
+                "({}) unless ({})",
+                leaf.instant(NOW),
+                leaf.alone().instant(leaf.look_back)
+            );
+            rows.push(row("begun", &self.by("count", &[], &begun)));
+        }
         if leaf.over_time && leaf.look_back > leaf.range.unwrap_or_default() && is_fill_looked_at(leaf.look_back) {
             rows.push(row(
                 "in_look_back",
@@ -285,14 +293,17 @@ impl Probe<'_> {
         let in_range = counts.values().fold(0, |sum: u64, series| sum.saturating_add(*series));
         let max_samples = counts.keys().copied().max().unwrap_or_default();
         let sparse = counts.range(..=max_samples.saturating_mul(2) / 3);
+        let (just_before, well_before) = (rows.count("just_before")?, rows.count("well_before")?);
         Ok(Range {
             series: in_range.max(rows.count("in_look_back")?),
             max_samples,
             sparse_series: sparse.fold(0, |sum, (_, series)| sum.saturating_add(*series)),
             min_samples: counts.keys().copied().min().unwrap_or_default(),
-            max_samples_before: rows.count("just_before")?.max(rows.count("well_before")?),
+            max_samples_before: just_before.max(well_before),
+            max_samples_in_gap: just_before.min(well_before),
             max_samples_5m: rows.count("max_samples_5m")?,
             series_before: rows.count("series_before")?,
+            begun_series: rows.count("begun")?,
         })
     }
 

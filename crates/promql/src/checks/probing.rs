@@ -76,10 +76,7 @@ impl<'a> Probes<'a> {
     /// show that the data is complete (R3).
     pub(super) fn with_warnings(&self, mut checked: Measured) -> Measured {
         if self.is_warned.load(Ordering::Relaxed) {
-            if let Reading::Missing { source_proven } | Reading::NotANumber { source_proven } = &mut checked.reading {
-                *source_proven = false;
-            }
-            checked.reading = checked.reading.warned();
+            checked.warn();
         }
         checked
     }

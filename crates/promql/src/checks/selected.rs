@@ -155,9 +155,21 @@ impl<'a, Scope> Selected<'a, Scope> {
     /// Returns whether all samples have stopped, and an instant selector is losing its series in the order of their last
     /// scrapes.
     pub(super) fn is_expiring(&self) -> bool {
-        let has_one_sample = self.range.as_ref().is_ok_and(|range| range.max_samples_5m <= 1);
-        let is_old = self.age() > Some(LOOKBACK_DELTA - SignedDuration::from_mins(1));
-        !self.leaf.over_time && has_one_sample && is_old && self.current.suppliers < self.current.suppliers_before
+        self.has_single_samples() && self.is_old() && self.current.suppliers < self.current.suppliers_before
+    }
+
+    /// Returns whether an instant selector may lack the series that have not been scraped again since a gap.
+    pub(super) fn may_be_returning(&self) -> bool {
+        self.has_single_samples() && !self.is_old() && self.current.suppliers != self.current.suppliers_before
+    }
+
+    fn has_single_samples(&self) -> bool {
+        let has_one = self.range.as_ref().is_ok_and(|range| range.max_samples_5m <= 1);
+        !self.leaf.over_time && self.current.series > 0 && has_one
+    }
+
+    fn is_old(&self) -> bool {
+        self.age() > Some(LOOKBACK_DELTA - SignedDuration::from_mins(1))
     }
 
     /// Returns the age of the newest sample.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use autoscaler_core::{Cause, Failure, Measured};
+use autoscaler_core::{Cause, Failure, Measured, Replicas};
 use jiff::SignedDuration;
 
 use super::selected::Selected;
@@ -14,7 +14,7 @@ use crate::plan::LOOKBACK_DELTA;
 /// needs only its clients back, and a scrape.
 const GAUGE_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
 
-/// Reports new pods and fading rates, for a result that may otherwise cause a scale-down.
+/// Reports new or removed pods and fading rates, for a result that may otherwise cause a scale-down.
 pub(super) async fn find<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
@@ -30,6 +30,7 @@ pub(super) async fn find<S: Store>(
         if is_total {
             causes.extend(new_pods(store, selected).await?);
         }
+        causes.extend(removed_pods(selected, context));
         let with_data = selected.pods_with_data();
         let sampled = checked.samples.iter().flat_map(|all| all.keys());
         let fading = sampled.filter(|pod| !with_data.contains(pod.as_str()));
@@ -58,7 +59,9 @@ async fn new_pods<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
     let share = |part: u64, all: u64| of_one_pod.saturating_mul(part.min(all).into()) / i128::from(all.max(1));
     let Selected { scope, current, .. } = selected;
     let mut percent = 0;
-    if counts.series > counts.series_before || counts.is_uneven() {
+    // If all pods were replaced at once, as with `Recreate`, the counts can look like those of a full range.
+    let are_all_new = counts.begun_series >= current.series.max(1);
+    if counts.series > counts.series_before || counts.is_uneven() || are_all_new {
         let new = store.new_suppliers(scope, range.clamp(NEW_FOR, LOOKBACK_DELTA)).await?;
         percent = share(new, current.suppliers);
     }
@@ -72,6 +75,26 @@ async fn new_pods<S: Store>(store: &S, selected: &Selected<'_, S::Scope>) -> Res
     Ok((percent > 0).then_some(Cause::NewPods { percent }))
 }
 
+/// Reports how much the rates may lack, up to a half, while their range includes pods that are gone. A total lacks up to
+/// one and a half scrapes of each, and `perPod` all of its load. A window as long as the range outlasts that.
+fn removed_pods<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> Option<Cause> {
+    let (range, counts) = (selected.leaf.range?, selected.range.as_ref().ok()?);
+    let has_lost_pods = context.workload.has_scaled_down || context.unready_within(range).is_some();
+    if context.window >= range || !has_lost_pods || selected.current.pods.is_empty() {
+        return None;
+    }
+    let lacking = if context.per_pod.is_some() {
+        range
+    } else {
+        selected.interval? * 3 / 2
+    };
+    let ended = i128::from(counts.series.saturating_sub(selected.current.series));
+    let percent =
+        (lacking.as_millis() * 100 / range.as_millis().max(1)).saturating_mul(ended) / i128::from(counts.series.max(1));
+    let percent = u32::try_from(percent.min(50)).ok()?;
+    (percent > 0).then_some(Cause::NewPods { percent })
+}
+
 /// Reports the replicas that were unready within the lookback of a selector, unless its series are known to be foreign.
 pub(super) async fn unready_replicas<S: Store>(
     store: &S,
@@ -81,15 +104,34 @@ pub(super) async fn unready_replicas<S: Store>(
     let pods = context.known_pods();
     let mut longest_first: Vec<_> = selectors.iter().map(|it| (recovery(it), it)).collect();
     longest_first.sort_by_key(|(period, _)| Reverse(*period));
-    for (period, Selected { scope, current, .. }) in longest_first {
-        let Some(cause) = context.unready_within(period) else {
+    for (period, selected @ Selected { scope, current, .. }) in longest_first {
+        let Some(mut cause) = context.unready_within(period) else {
             break;
         };
+        // Otherwise the falling rates of these pods would look like spare capacity, and end the lock.
+        if let Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count } = &mut cause {
+            let lacking = Replicas::saturating(count.as_i128() + overdue_pods(selected, context) as i128);
+            *count = lacking.min(context.workload.replicas);
+        }
         if !current.pods.is_empty() || pods.names.is_none() || store.supplier(scope, pods).await? != Supplier::Other {
             return Ok(Some(cause));
         }
     }
     Ok(None)
+}
+
+/// Counts the Ready pods whose rates have missed a sample.
+fn overdue_pods<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> usize {
+    let (Some(newest), Some(interval), false) = (selected.age(), selected.interval, selected.leaf.lingers) else {
+        return 0;
+    };
+    let (mut on_time, mut overdue) = (BTreeSet::new(), BTreeSet::new());
+    for series in &selected.current.pods {
+        let is_overdue = series.age > newest + interval;
+        if is_overdue { &mut overdue } else { &mut on_time }.insert(&series.pod);
+    }
+    let others = (context.workload.ready.get() as usize).saturating_sub(on_time.len());
+    overdue.difference(&on_time).count().min(others)
 }
 
 /// Returns for how long a selector shows that a pod was unready.

@@ -173,11 +173,25 @@ async fn r2_old_and_new_pods_fill_a_range_together_unless_there_is_a_gap() {
     }
 }
 
+/// An instant selector bridges the last gap, and the earlier ranges have too few samples to show what a full one has.
+#[tokio::test]
+async fn r2_pushed_rate_waits_for_a_full_range_after_a_second_gap() {
+    let store = Store::default().pushing("twice-0", (60, 18)).pushing("twice-0", (9, 7));
+    let store = store.pushing("twice-0", (2, NOW)).pushing("once-0", (60, 18));
+    let source = store.pushing("once-0", (7, NOW)).start().await;
+    for (name, expected) in [("twice", "Partial RangeNotFull"), ("once", "Fresh")] {
+        let query = format!(r#"sum(rate(requests{{job="{name}"}}[5m]))"#);
+        assert_eq!(outcome(&source.check(&query, &context(name, 1)).await), expected);
+    }
+}
+
 /// Without staleness markers, each series leaves an instant selector five minutes after its own last scrape.
 #[tokio::test]
 async fn r2_gauge_whose_series_expire_one_by_one_blocks_a_scale_down() {
+    // The series age during the test, so each 15 seconds of it have their own metric.
+    let stopped = (0..17).map(|step| (format!("stopped_{step}"), [340 - 15 * step, 285 - 15 * step]));
     let mut store = Store::default();
-    for (metric, last_ages) in [("stopped", [310, 255]), ("shrunk", [310, 5])] {
+    for (metric, last_ages) in stopped.clone().chain([("shrunk".to_owned(), [310, 5])]) {
         for (instance, last_age) in last_ages.into_iter().enumerate() {
             let lived = (Duration::from_secs(last_age + 1200), Duration::from_secs(last_age));
             let series = format!(r#"{metric}{{job="exporter",instance="{instance}"}}"#);
@@ -186,9 +200,34 @@ async fn r2_gauge_whose_series_expire_one_by_one_blocks_a_scale_down() {
                 .with_history_until(&series, lived, Duration::from_mins(1), |_| 1.0);
         }
     }
-    let source = store.start().await;
-    for (query, holds) in [("sum(stopped)", true), ("sum(shrunk)", false)] {
-        let checked = source.check(query, &context("worker", 2)).await;
-        assert_eq!(outcome(&checked).starts_with("Fresh"), !holds, "{query}: {checked:?}");
+    let (source, context) = (store.start().await, context("worker", 2));
+    assert_eq!(outcome(&source.check("sum(shrunk)", &context).await), "Fresh");
+    for (metric, _) in stopped {
+        let checked = source.check(&format!("sum({metric})"), &context).await;
+        if checked.reading.value().is_some() {
+            assert_eq!(outcome(&checked), "Partial SamplesStopped", "{metric}: {checked:?}");
+            return;
+        }
+    }
+    panic!("all series have expired");
+}
+
+#[tokio::test]
+async fn r2_gauge_whose_series_return_one_by_one_waits_for_a_second_sample() {
+    let mut store = Store::default();
+    for (metric, first_age) in [("returning", 5), ("returned", 65)] {
+        let series = |instance| format!(r#"{metric}{{job="exporter",instance="{instance}"}}"#);
+        store = store
+            .gauge(&series(0), (LONG_AGO, 12), 1.0)
+            .gauge(&series(1), (LONG_AGO, 12), 1.0);
+        let lived = (Duration::from_secs(first_age), Duration::from_secs(5));
+        store.0 = store
+            .0
+            .with_history_until(series(0), lived, Duration::from_mins(1), |_| 1.0);
+    }
+    let (source, mut context) = (store.start().await, context("worker", 2));
+    context.workload.loss_for = Some(jiff::SignedDuration::from_mins(7));
+    for (query, expected) in [("sum(returning)", "Partial TooFewSamples"), ("sum(returned)", "Fresh")] {
+        assert_eq!(outcome(&source.check(query, &context).await), expected);
     }
 }

@@ -248,8 +248,13 @@ async fn r4_missing_result_does_not_count_as_zero_if_the_response_has_a_warning(
         async move { respond(200, body) }
     })
     .await;
-    let reading = proving(&client(SourceConfig::new(server.url())), "m", 0).await;
+    let prometheus = client(SourceConfig::new(server.url()));
+    let reading = proving(&prometheus, "m", 0).await;
     assert_eq!(reading, Reading::Missing { source_proven: false });
+    let measured = prometheus
+        .measure(&query("m"), &BTreeSet::new(), &context(), long_deadline())
+        .await;
+    assert_eq!(measured.causes, [Cause::EmptyWithWarning]);
 }
 
 #[tokio::test]

@@ -181,9 +181,6 @@ impl<'a> Record<'a> {
             50
         } else if is_steady {
             100
-        } else if self.day.needed * 4 < self.day.before {
-            // The rate lacks the last requests of most pods, as it does after a loss.
-            super::least_percent(self.setup, false).min(85)
         } else {
             85
         }
@@ -220,15 +217,11 @@ impl<'a> Record<'a> {
         let begins = self.day.fault_at.unsigned_abs() as usize;
         let first_minutes = &self.steps[begins..=begins + 12];
         let is_overloaded = |step: &Step| step.is_mostly_unready() && step.ready * 3 < step.needed && step.needed > 3;
-        // With slow scrapes, a total can still be within the tolerance, and then nothing is held.
-        let is_probed = |step: &Step| self.setup.scrape < minutes(1) || !step.summary.contains("within tolerance");
         if matches!(self.day.fault, Some(Fault::Outage { .. }))
             && !(self.setup.strategy == Recreate && self.day.deploy_every.is_some())
             && self.day.needed <= self.day.before
             && is_overloaded(&first_minutes[0])
-            && first_minutes[8..]
-                .iter()
-                .any(|step| is_overloaded(step) && is_probed(step))
+            && first_minutes[8..].iter().any(is_overloaded)
             && !first_minutes.iter().any(|step| step.warns)
         {
             return self.fail(begins + 12, "the outage caused no Warning");

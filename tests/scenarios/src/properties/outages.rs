@@ -3,9 +3,9 @@
 
 use rstest::rstest;
 
-use super::monitored::Loss::{self, CrashLoop, Down, QueryFails, Unready, Unscraped};
+use super::monitored::Loss::{self, AllSamplesStop, CrashLoop, Down, QueryFails, Unready, Unscraped};
 use super::monitored::{INTERVAL, Monitored, Setup, Supplier};
-use super::{minutes, seconds};
+use super::{keeps_replicas, minutes, seconds};
 
 /// Returns a world whose window has only steady recommendations.
 fn ten_pods(supplier: Supplier, window: i64, is_staggered: bool) -> Monitored {
@@ -321,4 +321,44 @@ fn r2_load_that_is_tied_to_unready_pods_is_protected_only_near_the_target_value(
         let lowest = world.run(minutes(7)).min().unwrap();
         assert_eq!(lowest >= 10, is_protected, "{needed} needed, {lowest} replicas");
     }
+}
+
+/// Returns a setup with pushed series, from the seconds of its scrape interval, its range and its window.
+fn pushed(supplier: Supplier, scrape: i64, range: Option<i64>, window: i64) -> Setup {
+    Setup {
+        scrape: seconds(scrape),
+        range: range.map(seconds),
+        window: seconds(window),
+        is_pushed: true,
+        is_staggered: true,
+        ..Setup::supplied_by(supplier)
+    }
+}
+
+/// Losses that the generator finds only now and then.
+#[rstest]
+#[case::one_sample_between_two_gaps(
+    pushed(Supplier::Pods, 15, Some(120), 60), &[(Unscraped(8), 75, 3), (Unscraped(5), 33, 16)], 4
+)]
+#[case::two_gaps_with_per_pod(
+    pushed(Supplier::PerPod, 15, Some(300), 60), &[(Unscraped(5), 96, 16), (Unscraped(5), 30, 30)], 4
+)]
+#[case::samples_stop_under_the_lock(
+    pushed(Supplier::Pods, 30, Some(120), 300),
+    &[(Unscraped(8), 25, 22), (Unready(8), 133, 12), (Unready(2), 84, 3), (Unscraped(8), 32, 16)],
+    10
+)]
+#[case::series_expire_under_the_lock(
+    pushed(Supplier::Pods, 60, None, 60), &[(Unready(2), 32, 2), (Unscraped(5), 75, 8), (Unscraped(5), 30, 27)], 8
+)]
+#[case::late_samples_show_two_losses(
+    Setup { delay: seconds(72), is_pushed: false, ..pushed(Supplier::Pods, 60, None, 300) },
+    &[(Unscraped(2), 97, 27), (Unready(5), 57, 0), (Down(8), 29, 14)],
+    10
+)]
+#[case::series_of_a_gauge_return_one_by_one(
+    Setup { delay: seconds(72), ..pushed(Supplier::Exporters(3), 60, None, 60) }, &[(AllSamplesStop, 192, 2)], 6
+)]
+fn r2_lost_samples_keep_the_replicas(#[case] setup: Setup, #[case] losses: &[(Loss, i32, i32)], #[case] needed: u32) {
+    keeps_replicas(&setup, losses, needed).unwrap();
 }

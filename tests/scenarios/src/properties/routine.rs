@@ -274,6 +274,11 @@ fn per_pod() -> Setup {
 #[case::stuck_rollout(readme(20), Day { fault: Some(Fault::StuckRollout), ..change(12, 7) })]
 #[case::surge_with_per_pod(per_pod(), Day { work_at: 26, deploy_every: Some(60), ..change(8, 3) })]
 #[case::deploy_with_a_short_window(short_window(30), Day { deploy_every: Some(60), ..change(20, 20) })]
+#[case::all_pods_replaced_between_two_evaluations(
+    Setup { strategy: Recreate, range: Some(minutes(1)), is_light: true, exports_while_starting: true, ..short_window(15) },
+    Day { work_at: 27, changes_at: 21, deploy_every: Some(46), ..change(7, 7) }
+)]
+#[case::steep_fall(Setup { is_light: true, ..short_window(30) }, Day { changes_at: 6, ..change(25, 4) })]
 #[case::prometheus_restarts(short_window(30), Day { fault: Some(Fault::PrometheusRestarts(3)), ..change(20, 20) })]
 fn r2_day_keeps_the_needed_pods_and_warns_only_of_faults(#[case] setup: Setup, #[case] day: Day) {
     Record::new(&setup, day).check().unwrap();

@@ -123,6 +123,7 @@ fn each_data_check_has_its_own_message() {
             pods: ["web-0", "web-1"].map(str::to_owned).into(),
         },
         Cause::ResumedPods { count },
+        Cause::EmptyWithWarning,
     ];
     assert_snapshot!(causes.map(|found| cause(&found)).join("\n"));
 }
