@@ -3,6 +3,7 @@
 //! A query is planned once, not at each evaluation. If it cannot be planned, [`PlanError`] explains why. Such a query
 //! is still sent, unless it could overload a parser ([`PlanError::prevents_sending`]).
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::panic::{self, UnwindSafe};
 use std::sync::Arc;
@@ -27,6 +28,7 @@ mod leaves;
 mod literals;
 mod load;
 mod mean;
+mod narrowed;
 mod pitfalls;
 mod relabelled;
 mod remainder;
@@ -42,6 +44,7 @@ pub use leaf::Leaf;
 use literals::MaskedQuery;
 pub(crate) use load::{Aggregation, Measure};
 pub(crate) use mean::Averaged;
+pub use narrowed::LabelFilter;
 pub use pitfalls::Pitfall;
 pub use selector::Selector;
 pub(crate) use selector::offset_text;
@@ -61,6 +64,11 @@ pub const GRAFANA_VARIABLE: &str =
 /// quarter of this size is enough for any query of [`bounds::MAX_BYTES`], even in debug builds and without the limits
 /// on nesting and operators. Unused stack pages cost no memory.
 const PARSER_STACK_BYTES: usize = 32 << 20;
+
+thread_local! {
+    /// Whether this thread has a stack of [`PARSER_STACK_BYTES`].
+    static HAS_PARSER_STACK: Cell<bool> = const { Cell::new(false) };
+}
 
 /// The reason why a query cannot be planned. Its message is shown to the user.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -175,6 +183,7 @@ pub struct QueryPlan {
     pub has_inverse: bool,
     /// How far back the ranges reach, if the result is the quantile or the mean of a histogram (R40).
     pub latency_range: Option<SignedDuration>,
+    pitfalls: Vec<Pitfall>,
 }
 
 impl QueryPlan {
@@ -333,12 +342,22 @@ impl PlannedQuery {
         on_a_thread(PARSER_STACK_BYTES, || Ok(fixes::apply(self.text(), fixes))).ok()?
     }
 
+    /// Returns a query that reads fewer series, but has the same results among those that pass `filters`. Returns
+    /// `None` if the query cannot be rewritten.
+    pub fn narrowed(&self, filters: &[LabelFilter]) -> Option<String> {
+        if self.plan().is_err_and(PlanError::prevents_sending) {
+            return None;
+        }
+        on_a_thread(PARSER_STACK_BYTES, || Ok(narrowed::narrowed(self.text(), filters))).ok()?
+    }
+
     /// Returns the constructs in the query that are often mistakes.
     pub fn pitfalls(&self) -> Vec<Pitfall> {
-        if self.plan().is_err_and(PlanError::prevents_sending) {
-            return Vec::new();
+        match self.plan() {
+            Ok(plan) => plan.pitfalls.clone(),
+            Err(error) if error.prevents_sending() => Vec::new(),
+            Err(_) => on_a_thread(PARSER_STACK_BYTES, || Ok(pitfalls::find(self.text()))).unwrap_or_default(),
         }
-        on_a_thread(PARSER_STACK_BYTES, || Ok(pitfalls::find(self.text()))).unwrap_or_default()
     }
 
     /// Returns the name of the metric that the query returns without a rate, if there is one.
@@ -409,6 +428,21 @@ fn parse(query: &MaskedQuery<'_>) -> Result<QueryPlan, PlanError> {
         latency_range: latency::range(&expression, query).and_then(|range| range.try_into().ok()),
         has_constant: shape::has_constant(&expression),
         has_inverse: shape::has_inverse(&expression),
+        pitfalls: pitfalls::of(&expression),
+    })
+}
+
+/// Runs a program that plans many queries on a thread whose stack suits the parser. Otherwise each query starts such a
+/// thread, which costs more than parsing it.
+pub fn with_parser_stack<T: Send>(program: impl FnOnce() -> T + Send) -> std::io::Result<T> {
+    let marked = || {
+        HAS_PARSER_STACK.set(true);
+        program()
+    };
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
+        let result = thread.spawn_scoped(scope, marked)?.join();
+        Ok(result.unwrap_or_else(|cause| panic::resume_unwind(cause)))
     })
 }
 
@@ -421,6 +455,9 @@ fn on_a_thread<T: Send>(
     work: impl FnOnce() -> Result<T, PlanError> + Send + UnwindSafe,
 ) -> Result<T, PlanError> {
     let guarded = || panic::catch_unwind(work).unwrap_or(Err(PlanError::NotUnderstood));
+    if HAS_PARSER_STACK.get() {
+        return guarded();
+    }
     thread::scope(|scope| {
         let thread = thread::Builder::new().name("promql".into()).stack_size(stack_bytes);
         match thread.spawn_scoped(scope, guarded) {

@@ -29,9 +29,10 @@ pub enum Pitfall {
 }
 
 pub(super) fn find(text: &str) -> Vec<Pitfall> {
-    let Ok(query) = parse(&MaskedQuery::new(text).text) else {
-        return Vec::new();
-    };
+    parse(&MaskedQuery::new(text).text).map_or_default(|query| of(&query))
+}
+
+pub(super) fn of(query: &Expr) -> Vec<Pitfall> {
     let result = result(query.clone());
     let is_by_pod = matches!(&result, Expr::Aggregate(AggregateExpr { modifier: Some(LabelModifier::Include(by)), .. })
         if by.labels.iter().any(|label| label == "pod"));
@@ -43,10 +44,10 @@ pub(super) fn find(text: &str) -> Vec<Pitfall> {
         (Pitfall::RangeResult, query.value_type() == ValueType::Matrix),
         (Pitfall::ByPod, is_by_pod && !any_part(&result, names_one_pod)),
         (Pitfall::Quantile, argument(&result, &["histogram_quantile"]).is_some()),
-        (Pitfall::WithoutLe, any_part(&query, lacks_le)),
-        (Pitfall::RateOfSum, any_part(&query, is_rate_of_sum)),
+        (Pitfall::WithoutLe, any_part(query, lacks_le)),
+        (Pitfall::RateOfSum, any_part(query, is_rate_of_sum)),
     ];
-    let raw = raw_metric(&query, |_| true).map(|name| Pitfall::RawMetric(name.to_owned()));
+    let raw = raw_metric(query, |_| true).map(|name| Pitfall::RawMetric(name.to_owned()));
     let found = all
         .into_iter()
         .filter_map(|(pitfall, is_found)| is_found.then_some(pitfall));
