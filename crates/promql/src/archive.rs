@@ -3,7 +3,8 @@
 //! The operator must not use [`Archive`]: a [`Refusal`] contains the source's error text, which may reveal data that a
 //! tenant must not see.
 
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use autoscaler_core::{Cause, Failure, FailureClass};
@@ -18,13 +19,22 @@ use crate::response::{self, Labels, is_info};
 use crate::source::{Raw, Source, SourceConfig, SourceError, Transport, When};
 use crate::{PlannedQuery, PodNames, ProbeContext, Prometheus};
 
-/// A client for historical queries to one source. It neither caches responses nor retries requests.
+/// A client for historical queries to one source. It does not retry requests.
 #[derive(Debug)]
 pub struct Archive {
     source: Arc<Source>,
     probes: Arc<Prometheus>,
     deadline: Duration,
+    /// The time in which the source must respond to a trivial query, after a request has timed out.
+    grace: Duration,
+    /// Whether it has failed to. No further request is sent then.
+    is_stalled: AtomicBool,
+    /// The results of [`Self::ask_once`].
+    kept: Mutex<Vec<(Request, Matrix)>>,
 }
+
+/// A query, its tenant and its time.
+type Request = (String, Option<String>, When);
 
 /// A result of any type, as a list of series with their points.
 #[derive(Debug, Clone, PartialEq)]
@@ -75,7 +85,8 @@ impl Archive {
     /// Creates a client that sends its requests through `transport`, if there is one. Only the path of the configured
     /// URL matters then.
     pub fn through(config: SourceConfig, transport: Option<Arc<dyn Transport>>) -> Result<Self, SourceError> {
-        let deadline = config.query_timeout + config.connect_timeout;
+        let grace = config.connect_timeout;
+        let deadline = config.query_timeout + grace;
         let mut source = Source::new(config, Budget::unlimited())?;
         source.transport = transport;
         let source = Arc::new(source);
@@ -83,6 +94,9 @@ impl Archive {
             probes: Arc::new(Prometheus::of_source(Arc::clone(&source), Arc::new(NoObserver))),
             source,
             deadline,
+            grace,
+            is_stalled: AtomicBool::new(false),
+            kept: Mutex::default(),
         })
     }
 
@@ -96,7 +110,7 @@ impl Archive {
             let request = self
                 .source
                 .call("metadata", vec![("metric", name.to_owned())], namespace);
-            let response = timeout(self.deadline, request).await.ok()?.ok()?;
+            let response = self.in_time(request, namespace).await.ok()?;
             let body: serde_json::Value = serde_json::from_slice(&response.body.bytes).ok()?;
             let Some(entries) = body["data"][name].as_array().filter(|entries| !entries.is_empty()) else {
                 continue;
@@ -131,8 +145,39 @@ impl Archive {
 
     /// Sends one instant or range query. `namespace` selects the tenant of a multi-tenant source.
     pub async fn ask(&self, text: &str, namespace: &str, when: When) -> Result<Matrix, Refusal> {
-        let sent = timeout(self.deadline, self.source.send_at(text, namespace, when)).await;
-        parse(&sent.unwrap_or(Err(Failure::of(FailureClass::Timeout)))?)
+        let request = self.source.send_at(text, namespace, when);
+        parse(&self.in_time(request, namespace).await?)
+    }
+
+    /// Like [`Self::ask`], but keeps the result. Use it for the few queries that every autoscaler needs.
+    pub async fn ask_once(&self, text: &str, namespace: &str, when: When) -> Result<Matrix, Refusal> {
+        let tenant = self.source.has_tenants().then(|| namespace.to_owned());
+        let request = (text.to_owned(), tenant, when);
+        let kept = || self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, result)) = kept().iter().find(|(known, _)| *known == request) {
+            return Ok(result.clone());
+        }
+        let result = self.ask(text, namespace, when).await?;
+        kept().push((request, result.clone()));
+        Ok(result)
+    }
+
+    /// Awaits a request until its deadline. A source that is too slow for any query would make each request wait that
+    /// long, so it gets no more.
+    async fn in_time(
+        &self,
+        request: impl Future<Output = Result<Raw, Failure>>,
+        namespace: &str,
+    ) -> Result<Raw, Failure> {
+        if !self.is_stalled.load(Ordering::Relaxed) {
+            if let Ok(response) = timeout(self.deadline, request).await {
+                return response;
+            }
+            let trivial = self.source.send_at("1", namespace, When::At(Timestamp::UNIX_EPOCH));
+            let is_stalled = timeout(self.grace, trivial).await.is_err();
+            self.is_stalled.store(is_stalled, Ordering::Relaxed);
+        }
+        Err(Failure::of(FailureClass::Timeout))
     }
 }
 
@@ -210,6 +255,9 @@ impl Sample {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicUsize;
+
+    use futures::future::BoxFuture;
     use serde_json::{Value, json};
 
     use super::*;
@@ -239,6 +287,33 @@ mod tests {
             let matrix = parse_json(200, &body).unwrap();
             assert_eq!(matrix.series[0].points, [(Timestamp::from_second(60).unwrap(), 2.0)]);
             assert_eq!(matrix.warning.as_deref(), Some("a store is away"));
+        }
+    }
+
+    /// A source that never completes a response to a query that contains this text, and counts the requests.
+    #[derive(Debug)]
+    struct Stalling(&'static str, AtomicUsize);
+
+    impl Transport for Stalling {
+        fn get(&self, path: String, _: reqwest::header::HeaderMap) -> BoxFuture<'_, Result<(u16, Vec<u8>), Failure>> {
+            self.1.fetch_add(1, Ordering::Relaxed);
+            if path.contains(self.0) {
+                return Box::pin(std::future::pending());
+            }
+            Box::pin(std::future::ready(Ok((200, Vec::new()))))
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn source_gets_no_more_requests_once_even_a_trivial_query_times_out() {
+        for (stalls_on, requests) in [("query", 2), ("heavy", 20)] {
+            let source = Arc::new(Stalling(stalls_on, AtomicUsize::new(0)));
+            let archive = Archive::through(SourceConfig::new("http://localhost"), Some(source.clone())).unwrap();
+            for _ in 0..10 {
+                let refusal = archive.ask("heavy", "shop", When::At(Timestamp::UNIX_EPOCH)).await;
+                assert_eq!(refusal.unwrap_err().failure.class, FailureClass::Timeout);
+            }
+            assert_eq!(source.1.load(Ordering::Relaxed), requests);
         }
     }
 
