@@ -1,5 +1,6 @@
 //! Compiles a `MetricAutoscaler`, an HPA or a `ScaledObject` into the policy and metrics that the operator would use.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use autoscaler_core::{ChangeCause, History, MetricPolicy, Policy};
 use autoscaler_evaluation::spec::CompiledSpec;
 use autoscaler_promql::{PlannedQuery, ProbeContext};
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::convert::{self, Draft, Effect, Note};
@@ -16,6 +18,10 @@ use crate::keda_fields::{flag, optional};
 use crate::manifest::{HPA, Manifest, SCALED_OBJECT};
 use crate::metric::Metric;
 use crate::setting::{Setting, field};
+
+/// The time for which the autoscalers with one query share its probes (R30). A probe reads the series of all of them,
+/// so a long run must not repeat it every few seconds, as the operator does.
+const PROBES_SHARED_FOR: Duration = Duration::from_hours(1);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Autoscaler {
@@ -112,7 +118,11 @@ impl Autoscaler {
             per_pod: None,
             ..compiled.checks.clone()
         };
-        Some((compiled.query.clone(), context))
+        let query = match compiled.query.pick() {
+            Some(pick) => compiled.query.clone().with_pick(pick.clone(), PROBES_SHARED_FOR),
+            None => compiled.query.clone(),
+        };
+        Some((query, context))
     }
 
     /// Returns whether a CPU metric has a lower target value than in `other`.
@@ -141,7 +151,7 @@ impl Autoscaler {
         original: Arc<Value>,
         Draft { object, notes }: Draft,
     ) -> Result<Self> {
-        let spec: Spec = serde_json::from_value(object["spec"].clone())?;
+        let spec = Spec::deserialize(&object["spec"])?;
         let CompiledSpec { policy, metrics, .. } = CompiledSpec::new(&spec, Duration::ZERO)?;
         let written = spec.named_metrics();
         let (compiled, compiled_parts) = metrics.split_at(written.len());
@@ -192,7 +202,10 @@ impl Autoscaler {
 
 /// Returns a copy in which each Prometheus trigger states KEDA's default for an empty result. `convert` does not carry
 /// that default over, but `replay` and `lint` describe what KEDA does.
-fn with_keda_defaults(object: &Value) -> Value {
+fn with_keda_defaults(object: &Value) -> Cow<'_, Value> {
+    if object["kind"] != SCALED_OBJECT {
+        return Cow::Borrowed(object);
+    }
     let mut object = object.clone();
     let triggers = object.pointer_mut("/spec/triggers").and_then(Value::as_array_mut);
     for trigger in triggers.into_iter().flatten() {
@@ -203,7 +216,7 @@ fn with_keda_defaults(object: &Value) -> Value {
             metadata.insert("ignoreNullValues".to_owned(), "true".into());
         }
     }
-    object
+    Cow::Owned(object)
 }
 
 fn checked(object: Value) -> Result<Draft> {

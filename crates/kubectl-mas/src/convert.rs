@@ -10,6 +10,7 @@ mod yaml;
 
 use std::collections::BTreeSet;
 use std::collections::HashMap;
+use std::mem::take;
 
 use anyhow::{Context, Result, ensure};
 use autoscaler_core::explain;
@@ -17,7 +18,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
 use crate::cluster::Cluster;
-use crate::documents::{self, Document};
+use crate::documents::{self, Document, Parser};
 use crate::manifest::{self, HPA, Manifest, SCALED_OBJECT};
 use crate::selection::{Filter, Selection};
 use crate::workload::missing_membership;
@@ -63,19 +64,25 @@ pub(crate) async fn run(
     };
     if selection.has_files() {
         converter.namespace = cluster.given_namespace();
-        let texts = selection.texts(&mut out.warnings)?;
-        let manifests: Vec<_> = texts
-            .iter()
-            .flat_map(|(file, text)| manifest::parse(file, text, "", &mut Vec::new()))
-            .collect();
-        converter.filter.resolve_kind(&manifests);
-        converter.warn_of_targets(&manifests);
+        let texts: Vec<_> = selection.texts(&mut out.warnings)?.collect::<Result<_>>()?;
+        if converter.filter.may_be_a_kind() {
+            let mut parser = Parser::default();
+            let parse =
+                |(file, text): &(String, String)| manifest::parse_with(&mut parser, file, text, "", &mut Vec::new());
+            converter
+                .filter
+                .resolve_kind(&texts.iter().flat_map(parse).collect::<Vec<_>>());
+        }
         for (file, text) in &texts {
             if texts.len() > 1 {
                 converter.file = format!("{file}, ");
             }
             converter.text(text);
         }
+        let of_objects = take(&mut converter.out.warnings);
+        let manifests = take(&mut converter.manifests);
+        converter.warn_of_targets(&manifests);
+        converter.out.warnings.extend(of_objects);
     } else {
         let manifests = cluster
             .manifests(
@@ -136,6 +143,9 @@ struct Converter<'a> {
     namespace: Option<&'a str>,
     /// The prefix that names the current file in messages, if there are several.
     file: String,
+    parser: Parser,
+    /// The objects so far that [`Self::warn_of_targets`] reads.
+    manifests: Vec<Manifest>,
     /// The kind and the name of each object that was selected.
     seen: Vec<Value>,
     /// The note on the dry run. It is the same for all objects, so it is printed once.
@@ -182,22 +192,29 @@ impl Converter<'_> {
     /// Returns the converted document, or `None` if it stays as it is.
     fn document(&mut self, document: &Document<'_>) -> Option<String> {
         let place = format!("{}line {}", self.file, document.line);
-        for (_, object) in document.parse().into_iter().flat_map(documents::objects) {
-            if let Some(cause) = manifest::misspelling(&object) {
-                self.out
-                    .errors
-                    .push(format!("the document at {place} was not converted: {cause}"));
+        let is_named = [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind));
+        let (objects, causes): (Vec<Value>, Vec<String>) = match self.parser.parse(document) {
+            Ok(parsed) => {
+                let objects: Vec<_> = documents::objects(parsed).map(|(_, object)| object).collect();
+                let causes = objects.iter().filter_map(manifest::misspelling).collect();
+                (objects, causes)
             }
-        }
-        [HPA, SCALED_OBJECT].iter().find(|kind| document.text.contains(*kind))?;
-        let failed = |error: &_| {
-            self.out
-                .errors
-                .push(format!("the document at {place} was not converted: {error}"));
+            Err(error) => (Vec::new(), Vec::from_iter(is_named.then(|| error.to_string()))),
         };
-        let parsed = document.parse().inspect_err(failed).ok()?;
-        let objects: Vec<Value> = documents::objects(parsed).map(|(_, object)| object).collect();
-        let converted: Vec<_> = objects.iter().map(|object| self.object(object, &place)).collect();
+        for cause in causes {
+            let error = format!("the document at {place} was not converted: {cause}");
+            self.out.errors.push(error);
+        }
+        let converted = self.converted(document, &objects, &place);
+        let manifests = objects.into_iter().map(Manifest::from);
+        self.manifests.extend(manifests.filter(|it| {
+            [HPA, SCALED_OBJECT, "StatefulSet"].contains(&it.kind()) || it.applied_replicas() == Some(0.0)
+        }));
+        converted
+    }
+
+    fn converted(&mut self, document: &Document<'_>, objects: &[Value], place: &str) -> Option<String> {
+        let converted: Vec<_> = objects.iter().map(|object| self.object(object, place)).collect();
         if converted.iter().all(|it| *it == Outcome::Unchanged) {
             return None;
         }
@@ -209,7 +226,7 @@ impl Converter<'_> {
             let newline = if document.text.ends_with('\n') { "" } else { "\n" };
             return Some(format!("{}{newline}{comment}", document.text));
         }
-        let all = converted.into_iter().zip(&objects);
+        let all = converted.into_iter().zip(objects);
         let written: Vec<_> = all.map(|(converted, object)| converted.into_yaml(object)).collect();
         Some(document.head() + &written.join("---\n"))
     }
@@ -283,7 +300,9 @@ impl Converter<'_> {
             let dropped = draft.notes.iter().filter(|note| note.effect == Effect::DroppedTrigger);
             let dropped: Vec<_> = dropped.map(|note| note.text.as_str()).collect();
             ensure!(dropped.is_empty(), dropped.join("; "));
-            if waiting_jobs::kills_running_jobs(&serde_json::from_value(draft.spec().clone())?) {
+            if draft.object["spec"]["minReplicas"] == 0
+                && waiting_jobs::kills_running_jobs(&serde_json::from_value(draft.spec().clone())?)
+            {
                 let text = format!("{}, as with KEDA; {}", waiting_jobs::HARM, waiting_jobs::REMEDY);
                 draft.note("/spec/minReplicas", text);
             }

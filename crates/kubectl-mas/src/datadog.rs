@@ -1,12 +1,14 @@
 //! Recognizes external metrics of Datadog's Cluster Agent. By default the agent refreshes a metric only while an HPA
 //! uses it, so the metric fails once a `MetricAutoscaler` has replaced the HPA.
 
-use crate::manifest::Manifest;
+use std::collections::HashSet;
+
+use crate::manifest::{DATADOG_METRIC, Manifest};
 
 const ALWAYS_ACTIVE: &str = "external-metrics.datadoghq.com/always-active";
 
 /// A reference to a `DatadogMetric` object.
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq, Hash)]
 pub(crate) struct DatadogMetric {
     namespace: String,
     name: String,
@@ -21,13 +23,16 @@ impl DatadogMetric {
         Some(Self { namespace, name })
     }
 
-    /// Returns whether `manifests` contains this `DatadogMetric` with the annotation that makes Datadog always refresh
-    /// it.
-    pub(crate) fn is_always_active(&self, manifests: &[Manifest]) -> bool {
-        manifests.iter().any(|manifest| {
-            manifest.identity() == [self.namespace.as_str(), "DatadogMetric", self.name.as_str()]
-                && manifest.object["metadata"]["annotations"][ALWAYS_ACTIVE] == "true"
-        })
+    /// Returns those among `manifests` that have the annotation that makes Datadog always refresh them.
+    pub(crate) fn always_active(manifests: &[Manifest]) -> HashSet<Self> {
+        let is_active = |it: &&Manifest| {
+            it.kind() == DATADOG_METRIC && it.object["metadata"]["annotations"][ALWAYS_ACTIVE] == "true"
+        };
+        let reference = |manifest: &Manifest| {
+            let [namespace, _, name] = manifest.identity().map(str::to_owned);
+            Self { namespace, name }
+        };
+        manifests.iter().filter(is_active).map(reference).collect()
     }
 
     pub(crate) fn warning(&self) -> String {

@@ -8,12 +8,56 @@ use anyhow::{Context, Result, anyhow, ensure};
 use autoscaler_promql::user_input;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
-use serde_saphyr::DuplicateKeyPolicy;
+use serde_saphyr::{DuplicateKeyPolicy, MergeKeyPolicy};
 
 /// The size limit of a file. An export of 10,000 HPAs has about 16 MiB as YAML, and 40 MiB as JSON.
 const MAX_BYTES: u64 = 128 << 20;
-/// The number of values that aliases may add to a document, beyond one for each of its bytes.
+/// The number of values that aliases may add to all documents together, beyond one for each byte of a document.
 const EXTRA_VALUES: usize = 1_000_000;
+/// The number of bytes of text that count as one value.
+const BYTES_PER_VALUE: usize = 32;
+
+/// Parses the documents of one command, which share the limit on aliases.
+#[derive(Debug, Default)]
+pub(crate) struct Parser {
+    /// The part of [`EXTRA_VALUES`] that earlier documents have used.
+    used: usize,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "it exceeds the limit of 64 levels of nesting, or of {EXTRA_VALUES} values that aliases may add to all documents \
+     together"
+)]
+struct TooComplex;
+
+impl Parser {
+    pub(crate) fn parse(&mut self, document: &Document<'_>) -> Result<Value> {
+        // A parser for only JSON is several times as fast.
+        if let Ok(object) = serde_json::from_str(document.text.strip_prefix("---\n").unwrap_or(document.text)) {
+            return Ok(Value::Object(object));
+        }
+        let parsed = document.parse_with(EXTRA_VALUES.saturating_sub(self.used));
+        if document.text.contains('*') {
+            self.used += match &parsed {
+                Ok(value) => count_values(value).saturating_sub(document.text.len()),
+                Err(error) if error.is::<TooComplex>() => EXTRA_VALUES.saturating_sub(self.used),
+                Err(_) => 0,
+            };
+        }
+        parsed
+    }
+}
+
+fn count_values(value: &Value) -> usize {
+    1 + match value {
+        Value::Array(items) => items.iter().map(count_values).sum(),
+        Value::Object(fields) => fields.values().map(count_values).sum(),
+        // A long text costs as much as several values.
+        Value::String(text) => text.len() / BYTES_PER_VALUE,
+        Value::Null | Value::Bool(_) | Value::Number(_) => 0,
+    }
+}
 
 /// One YAML document, including its leading `---` marker.
 #[derive(Debug, PartialEq, Eq)]
@@ -128,9 +172,15 @@ pub(crate) fn objects(mut parsed: Value) -> impl Iterator<Item = (String, Value)
 impl Document<'_> {
     /// Parses the document. If a key is duplicated, the last value wins, as in kubectl.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T> {
-        let values = self.text.len() + EXTRA_VALUES;
+        self.parse_with(EXTRA_VALUES)
+    }
+
+    fn parse_with<T: DeserializeOwned>(&self, extra_values: usize) -> Result<T> {
+        let values = self.text.len() + extra_values;
         let options = serde_saphyr::options! {
-            duplicate_keys: DuplicateKeyPolicy::LastWins,
+            // The target's own map keeps the last value. Without merges, the parser then need not remember the keys.
+            duplicate_keys: DuplicateKeyPolicy::PassThrough,
+            merge_keys: if self.text.contains("<<") { MergeKeyPolicy::Merge } else { MergeKeyPolicy::AsOrdinary },
             legacy_octal_numbers: true,
             with_snippet: false,
             budget: serde_saphyr::budget! {
@@ -140,7 +190,7 @@ impl Document<'_> {
                 max_anchors: values,
                 max_merge_keys: values,
                 max_recorded_anchor_events: values,
-                max_total_scalar_bytes: 32 * values,
+                max_total_scalar_bytes: BYTES_PER_VALUE * values,
                 enforce_alias_anchor_ratio: false,
             },
             alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: values },
@@ -148,9 +198,7 @@ impl Document<'_> {
         serde_saphyr::from_str_with_options(self.text, options).map_err(|error| {
             let why = error.render_with_formatter(&serde_saphyr::UserMessageFormatter);
             if ["too complex", " limit"].iter().any(|words| why.contains(words)) {
-                return anyhow!(
-                    "it exceeds the limit of 64 levels of nesting, or of {values} values with its aliases expanded"
-                );
+                return TooComplex.into();
             }
             anyhow!("invalid YAML (line numbers are relative to the document): {why}")
         })
@@ -203,6 +251,32 @@ mod tests {
         for text in [exponential, "[".repeat(100) + &"]".repeat(100)] {
             let error = parse(&text).unwrap_err().to_string();
             assert!(error.contains("the limit of 64 levels"), "{error}");
+        }
+    }
+
+    #[test]
+    fn documents_share_the_limit_on_aliases_but_ordinary_aliases_always_fit() {
+        let mut parser = Parser {
+            used: EXTRA_VALUES - 15_000,
+        };
+        let mut parse = |text: &str| parser.parse(&Document { text, line: 1 });
+        let large = format!("- &a [{}]\n- [{}]\n", "1,".repeat(100), "*a,".repeat(100));
+        assert!(parse(&large).is_ok());
+        let error = parse(&large).unwrap_err().to_string();
+        assert!(error.contains("all documents together"), "{error}");
+        assert_eq!(parse("a: &b {app: web}\nc: *b").unwrap()["c"]["app"], "web");
+    }
+
+    #[test]
+    fn last_of_two_equal_keys_wins_and_an_own_key_wins_over_a_merged_one() {
+        for text in [
+            "a: 1\na: 2",
+            "{\"a\": 1, \"a\": 2}",
+            "a: 1\na: 2\n<<: {a: 3}",
+            "<<: {a: 2}",
+        ] {
+            let parsed = Parser::default().parse(&Document { text, line: 1 });
+            assert_eq!(parsed.unwrap(), serde_json::json!({"a": 2}), "{text}");
         }
     }
 

@@ -10,12 +10,15 @@ mod probes;
 mod query;
 mod queue;
 mod results;
+mod schema;
 mod shape;
 mod spec;
 mod target;
 mod triggers;
 mod validator;
 mod writers;
+
+use std::collections::HashSet;
 
 use anyhow::{Result, ensure};
 use autoscaler_api::KIND;
@@ -66,10 +69,12 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let server = arguments.prometheus.open(cluster).await?;
     let mut filter = selection.filter()?;
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut out.errors).await?;
-    filter.resolve_kind(&manifests);
-    let mut linter = Linter::new(&manifests, arguments.scrape_interval, &arguments.ignore);
+    // The process ends after this command, and freeing every value would take a twentieth of its time.
+    let manifests = &*manifests.leak();
+    filter.resolve_kind(manifests);
+    let mut linter = Linter::new(manifests, arguments.scrape_interval, &arguments.ignore);
     if !selection.is_unrendered() {
-        linter.bases = Bases::without_patches(&manifests);
+        linter.bases = Bases::without_patches(manifests);
     }
     linter.archive = server.as_ref().map(|server| &server.archive);
     if !selection.has_files() {
@@ -78,7 +83,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
     let findings = linter.findings(&filter).await?;
     out.notes.append(&mut linter.notes);
     out.warnings.append(&mut linter.warnings);
-    if filter.autoscalers(&manifests)?.is_empty() {
+    if filter.autoscalers(manifests)?.is_empty() {
         ensure!(
             !selection.has_files() || !out.errors.is_empty() || filter.labels.is_some(),
             "no object has the kind {}",
@@ -115,6 +120,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
 struct Linter<'a> {
     manifests: &'a [Manifest],
     bases: Bases<'a>,
+    always_active: HashSet<DatadogMetric>,
     /// The cluster, if the manifests come from it.
     cluster: Option<&'a Cluster>,
     schemas: Schemas,
@@ -133,6 +139,7 @@ impl<'a> Linter<'a> {
         Self {
             manifests,
             bases: Bases::new(manifests),
+            always_active: DatadogMetric::always_active(manifests),
             cluster: None,
             schemas: Schemas::new(),
             archive: None,
@@ -205,7 +212,7 @@ impl<'a> Linter<'a> {
                         .target(manifest)
                         .and_then(|it| membership::mistake(manifest, it)),
                 );
-                self.warnings.extend(datadog_warnings(&autoscaler, self.manifests));
+                self.warnings.extend(datadog_warnings(&autoscaler, &self.always_active));
                 if let Some(archive) = self.archive
                     && kind == KIND
                 {
@@ -356,14 +363,14 @@ fn silenced_by(object: &serde_json::Value) -> impl Iterator<Item = &str> {
 
 /// Returns a warning for each `DatadogMetric` that a `MetricAutoscaler` uses and that Datadog might stop refreshing.
 /// This does not fail the lint, because the `DatadogMetric` is often defined in a file that was not checked.
-fn datadog_warnings(autoscaler: &Autoscaler, manifests: &[Manifest]) -> Vec<String> {
+fn datadog_warnings(autoscaler: &Autoscaler, always_active: &HashSet<DatadogMetric>) -> Vec<String> {
     if autoscaler.kind != KIND {
         return Vec::new();
     }
     let metrics = autoscaler.spec.metrics.iter();
     metrics
         .filter_map(|metric| DatadogMetric::named_by(&metric.external.as_ref()?.metric.name))
-        .filter(|datadog| !datadog.is_always_active(manifests))
+        .filter(|datadog| !always_active.contains(datadog))
         .map(|datadog| format!("{KIND} {}: {}", autoscaler.name, datadog.warning()))
         .collect()
 }

@@ -134,8 +134,12 @@ struct CommandOutput {
     errors: Vec<String>,
 }
 
+fn main() -> io::Result<ExitCode> {
+    autoscaler_promql::plan::with_parser_stack(run_and_print)
+}
+
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> ExitCode {
+async fn run_and_print() -> ExitCode {
     let mut out = CommandOutput::default();
     if let Some(words) = completion::requested() {
         out.output = completion::candidates(&words).await;

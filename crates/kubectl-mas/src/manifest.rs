@@ -12,19 +12,30 @@ use autoscaler_promql::PodNames;
 use serde_json::Value;
 
 use self::lines::Lines;
-use crate::documents::{self, Document};
+use crate::documents::{self, Document, Parser};
 use crate::keda_fields::only_serves_metrics;
 
 pub(crate) const HPA: &str = "HorizontalPodAutoscaler";
 pub(crate) const SCALED_OBJECT: &str = "ScaledObject";
 pub(crate) const AUTOSCALERS: [&str; 3] = [KIND, HPA, SCALED_OBJECT];
 
+pub(crate) const BUDGET: &str = "PodDisruptionBudget";
+pub(crate) const DATADOG_METRIC: &str = "DatadogMetric";
+
 const RENDER_FIRST: &str = ". If this is a Helm template, pipe the output of helm template into -f -";
+
+#[cfg(test)]
+thread_local! {
+    /// How often the identity or the file of any manifest was read, as a measure of work.
+    pub(crate) static READS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
 
 #[derive(Debug)]
 pub(crate) struct Manifest {
     /// The object. `metadata.namespace` is always set.
     pub(crate) object: Value,
+    /// A copy of its namespace, kind and name, which are read far more often than the rest.
+    identity: [String; 3],
     /// The source document, and the object's JSON pointer in it. `None` for an object from the cluster.
     origin: Option<(Rc<Origin>, String)>,
     /// Whether the object is from the cluster, and a tool manages it by server-side apply.
@@ -71,7 +82,10 @@ pub(crate) fn misspelling(object: &Value) -> Option<String> {
         return None;
     }
     let group = version.split('/').next().unwrap_or_default();
-    let is_near = |one: &str, other: &str| strsim::osa_distance(&one.to_lowercase(), &other.to_lowercase()) <= 2;
+    let is_near = |one: &str, other: &str| {
+        one.chars().count().abs_diff(other.len()) <= 2
+            && strsim::osa_distance(&one.to_lowercase(), &other.to_lowercase()) <= 2
+    };
     let by_kind = KINDS.iter().find(|(known, _)| is_near(kind, known));
     let meant = match by_kind {
         Some((known, _)) => known,
@@ -83,12 +97,37 @@ pub(crate) fn misspelling(object: &Value) -> Option<String> {
     Some(format!("the kind {kind:?} is unknown: did you mean {meant}?"))
 }
 
-/// Parses the objects in a file. Reports a misspelled autoscaler kind, and a broken document that mentions an
-/// autoscaler kind.
+/// Returns whether any command reads an object. The others are dropped, because they can be most of a repository.
+fn is_relevant(object: &Value) -> bool {
+    let has_any = |part: &Value, fields: &[&str]| fields.iter().any(|field| part.get(field).is_some());
+    let Some(kind) = object["kind"].as_str() else {
+        return false;
+    };
+    AUTOSCALERS.contains(&kind)
+        || [BUDGET, DATADOG_METRIC, "Kustomization"].contains(&kind)
+        || has_any(object, &["patches", "patchesStrategicMerge"])
+        // A workload can have any kind.
+        || has_any(&object["spec"], &["replicas", "selector", "template"])
+}
+
+/// Parses the [relevant](is_relevant) objects in a single file.
+#[cfg(test)]
 pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<String>) -> Vec<Manifest> {
+    parse_with(&mut Parser::default(), file, text, namespace, errors)
+}
+
+/// Parses the [relevant](is_relevant) objects in a file. Reports a misspelled autoscaler kind, and a broken document
+/// that mentions an autoscaler kind.
+pub(crate) fn parse_with(
+    parser: &mut Parser,
+    file: &str,
+    text: &str,
+    namespace: &str,
+    errors: &mut Vec<String>,
+) -> Vec<Manifest> {
     let mut manifests = Vec::new();
     for document @ Document { text, line } in documents::split(text) {
-        let mut parsed: Value = document.parse().unwrap_or_else(|error| {
+        let mut parsed = parser.parse(&document).unwrap_or_else(|error| {
             let lower = text.to_lowercase();
             let is_named = AUTOSCALERS.iter().any(|kind| lower.contains(&kind.to_lowercase()));
             if is_named {
@@ -114,7 +153,7 @@ pub(crate) fn parse(file: &str, text: &str, namespace: &str, errors: &mut Vec<St
             if let Some(cause) = misspelling(&object) {
                 errors.push(format!("{file}: skipped the document at line {line}: {cause}"));
             }
-            if !object["kind"].is_string() {
+            if !is_relevant(&object) {
                 continue;
             }
             if !object["metadata"].is_object() {
@@ -139,7 +178,10 @@ pub(crate) const ZERO_REPLICAS: &str =
 
 impl From<Value> for Manifest {
     fn from(object: Value) -> Self {
+        let metadata = &object["metadata"];
+        let identity = [&metadata["namespace"], &object["kind"], &metadata["name"]];
         Self {
+            identity: identity.map(|text| text.as_str().unwrap_or_default().to_owned()),
             object,
             origin: None,
             is_server_side_applied: false,
@@ -149,26 +191,24 @@ impl From<Value> for Manifest {
 
 impl Manifest {
     pub(crate) fn kind(&self) -> &str {
-        self.text("/kind")
+        self.identity()[1]
     }
 
     pub(crate) fn name(&self) -> &str {
-        self.text("/metadata/name")
+        self.identity()[2]
     }
 
     pub(crate) fn identity(&self) -> Identity<'_> {
-        [self.text("/metadata/namespace"), self.kind(), self.name()]
+        #[cfg(test)]
+        READS.set(READS.get() + 1);
+        self.identity.each_ref().map(String::as_str)
     }
 
     /// Returns the identity of an autoscaler's scale target.
     pub(crate) fn target(&self) -> Identity<'_> {
         let kind = self.object["spec"]["scaleTargetRef"]["kind"].as_str();
         let name = self.text("/spec/scaleTargetRef/name");
-        [
-            self.text("/metadata/namespace"),
-            kind.map_or("Deployment", proper_kind),
-            name,
-        ]
+        [&self.identity[0], kind.map_or("Deployment", proper_kind), name]
     }
 
     /// Returns the pattern of the pod names of an autoscaler's target, if there is one.
@@ -189,7 +229,7 @@ impl Manifest {
         let owners = self.object["metadata"]["ownerReferences"].as_array()?;
         let owner = owners.iter().find(|owner| owner["kind"] == SCALED_OBJECT)?;
         Some([
-            self.text("/metadata/namespace"),
+            &self.identity[0],
             SCALED_OBJECT,
             owner["name"].as_str().unwrap_or_default(),
         ])
@@ -227,6 +267,8 @@ impl Manifest {
     }
 
     pub(crate) fn file(&self) -> Option<&Path> {
+        #[cfg(test)]
+        READS.set(READS.get() + 1);
         Some(Path::new(&self.origin.as_ref()?.0.file))
     }
 
@@ -248,7 +290,12 @@ impl Manifest {
         Some((file, line + lines.line_of(&format!("{prefix}{pointer}")) - 1))
     }
 
+    /// Returns the field at a JSON pointer that has only plain names. `Value::pointer` would copy each name twice.
+    pub(crate) fn field(&self, pointer: &str) -> Option<&Value> {
+        pointer.split('/').skip(1).try_fold(&self.object, Value::get)
+    }
+
     fn text(&self, pointer: &str) -> &str {
-        self.object.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+        self.field(pointer).and_then(Value::as_str).unwrap_or_default()
     }
 }

@@ -8,8 +8,10 @@ use autoscaler_evaluation::spec::{CompiledMetric, QueryMetric};
 use autoscaler_promql::metric_names::{is_duration, is_queue};
 use autoscaler_promql::mistakes::{QueryMistake, QueryUse, SeriesShape};
 use autoscaler_promql::plan::Pitfall;
-use autoscaler_promql::{Leaf, Pick, PlanError, PlannedQuery};
+use autoscaler_promql::{Leaf, PlanError, PlannedQuery};
 use serde_json::Value;
+
+use crate::promql::narrowed;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Metric {
@@ -110,13 +112,12 @@ impl Metric {
 
     /// Returns the selectors of the query. With `series`, they leave out the series of other services.
     pub(crate) fn leaves(&self) -> Vec<Leaf> {
-        let series = self.spec.prometheus.as_ref().and_then(|it| it.series.clone());
-        let matchers = Pick(series.unwrap_or_default()).matchers();
-        let plans = self.query.iter().filter_map(|query| query.plan().ok());
-        plans
-            .flat_map(|plan| &plan.leaves)
-            .map(|leaf| leaf.within(&matchers))
-            .collect()
+        let Some(query) = &self.query else { return Vec::new() };
+        let own = query
+            .pick()
+            .map(|pick| PlannedQuery::new(&narrowed(query.text(), &pick.0), None));
+        let plan = own.iter().chain([query]).find_map(|query| query.plan().ok());
+        plan.map_or_default(|plan| plan.leaves.clone())
     }
 
     /// Returns whether the query computes an average or a ratio.

@@ -18,6 +18,8 @@ use crate::text::split_url;
 
 /// The size limit of a response.
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const QUERY_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The Prometheus connection flags. They have the same names as the operator's.
 #[derive(Debug, clap::Args)]
@@ -145,8 +147,8 @@ impl Flags {
 fn base_config(url: &str) -> SourceConfig {
     SourceConfig {
         max_answer_bytes: MAX_RESPONSE_BYTES,
-        connect_timeout: Duration::from_secs(10),
-        query_timeout: Duration::from_mins(1),
+        connect_timeout: CONNECT_TIMEOUT,
+        query_timeout: QUERY_TIMEOUT,
         // reqwest alone would ignore entries of `NO_PROXY` such as `*.example.com` and `example.com:9090`.
         uses_proxy_variables: !url
             .parse()
@@ -176,6 +178,15 @@ pub(crate) fn to_error(Refusal { failure, words, .. }: Refusal) -> Error {
             anyhow!("Prometheus denied access{status}: see --prometheus-bearer-token-file and --prometheus-header")
         }
         (_, Some(words)) => anyhow!("Prometheus returned: {}", words.chars().take(400).collect::<String>()),
+        (FailureClass::Timeout, None) if failure.status.is_none() => anyhow!(
+            "Prometheus did not complete a response within the limit of {} s: check its load, and any proxy in front \
+             of it",
+            (CONNECT_TIMEOUT + QUERY_TIMEOUT).as_secs()
+        ),
+        (FailureClass::AnswerTooLarge, None) => anyhow!(
+            "the response exceeds the size limit of {} MiB: select or return fewer series",
+            MAX_RESPONSE_BYTES >> 20
+        ),
         (FailureClass::HttpStatus | FailureClass::MalformedAnswer, None) => {
             anyhow!(
                 "the response{status} is not from a Prometheus API: check the scheme, port and path of --prometheus"

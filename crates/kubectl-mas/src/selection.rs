@@ -12,11 +12,14 @@ use kube::core::{Selector, SelectorExt};
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::documents;
+use crate::documents::{self, Parser};
 use crate::manifest::{self, AUTOSCALERS, HPA, Manifest, SCALED_OBJECT};
 
 /// The short name of each kind of autoscaler.
 const SHORT: [(&str, &str); 3] = [("mas", KIND), ("hpa", HPA), ("so", SCALED_OBJECT)];
+
+/// The size limit of all files together.
+const MAX_TOTAL_BYTES: u64 = 1 << 30;
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Selection {
@@ -75,16 +78,25 @@ impl Selection {
         })
     }
 
-    /// Reads the files or renders the kustomization. Returns each text after the name that messages use for it.
-    pub(crate) fn texts(&self, warnings: &mut Vec<String>) -> Result<Vec<(String, String)>> {
-        if let Some(directory) = &self.kustomize {
-            return Ok(vec![(
-                format!("kustomize {}", directory.display()),
-                kustomize(directory)?,
-            )]);
-        }
-        let read = |file: &PathBuf| Ok((file.display().to_string(), documents::read(file)?));
-        self.files(warnings)?.iter().map(read).collect()
+    /// Reads the files one at a time, or renders the kustomization. Returns each text after the name that messages use
+    /// for it.
+    pub(crate) fn texts(
+        &self,
+        warnings: &mut Vec<String>,
+    ) -> Result<impl Iterator<Item = Result<(String, String)>> + use<>> {
+        let render = |directory: &Path| Ok((format!("kustomize {}", directory.display()), kustomize(directory)?));
+        let rendered = self.kustomize.as_deref().map(render);
+        let files = self.files(warnings)?;
+        let bytes: u64 = files.iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+        ensure!(
+            bytes <= MAX_TOTAL_BYTES || files.len() == 1,
+            "the {} files have {} MiB, and the limit is {} MiB for all together: select fewer directories",
+            files.len(),
+            bytes.div_ceil(1 << 20),
+            MAX_TOTAL_BYTES >> 20
+        );
+        let read = |file: PathBuf| Ok((file.display().to_string(), documents::read(&file)?));
+        Ok(rendered.into_iter().chain(files.into_iter().map(read)))
     }
 
     /// Returns the files to read, in order. Warns about subdirectories that are left out.
@@ -97,7 +109,7 @@ impl Selection {
         Ok(files)
     }
 
-    /// Reads all objects in the files, or else the autoscalers and workloads in the cluster. Objects that the filter
+    /// Reads the relevant objects in the files, or else the autoscalers and workloads in the cluster. Objects that the filter
     /// does not select are included, because they may conflict with a selected one. Adds a message to `broken` for each
     /// document that mentions an autoscaler and cannot be parsed.
     pub(crate) async fn manifests(
@@ -112,8 +124,10 @@ impl Selection {
         }
         let namespace = cluster.namespace()?;
         let mut manifests = Vec::new();
-        for (file, text) in self.texts(warnings)? {
-            manifests.extend(manifest::parse(&file, &text, &namespace, broken));
+        let mut parser = Parser::default();
+        for read in self.texts(warnings)? {
+            let (file, text) = read?;
+            manifests.extend(manifest::parse_with(&mut parser, &file, &text, &namespace, broken));
         }
         Ok(manifests)
     }
@@ -179,6 +193,11 @@ fn has_manifest_extension(file: &Path) -> bool {
 }
 
 impl Filter {
+    /// Returns whether [`Self::resolve_kind`] can change the filter.
+    pub(crate) fn may_be_a_kind(&self) -> bool {
+        matches!(&self.names[..], [Name { kind: None, name }] if kind(name).is_some())
+    }
+
     /// Reads a single word such as `hpa` as a kind, unless one of `manifests` is an autoscaler with that name.
     pub(crate) fn resolve_kind(&mut self, manifests: &[Manifest]) {
         let [word @ Name { kind: None, .. }] = &self.names[..] else {

@@ -7,6 +7,8 @@ use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::limits::MAX_METRICS;
 use autoscaler_api::{GROUP, KIND, Spec, VERSION};
 use autoscaler_core::Seconds;
+use kube::core::DynamicObject;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::manifest::{SCALED_OBJECT, proper_kind};
@@ -115,11 +117,12 @@ impl Draft {
     pub(crate) fn checked(mut self) -> Result<Self> {
         clean(&mut self.object);
         for direction in ["scaleUp", "scaleDown"] {
-            if let Some(Value::Object(rules)) = self.object.pointer_mut(&format!("/spec/behavior/{direction}")) {
+            let behavior = self.object.get_mut("spec").and_then(|spec| spec.get_mut("behavior"));
+            if let Some(Value::Object(rules)) = behavior.and_then(|behavior| behavior.get_mut(direction)) {
                 rules.retain(|_, rule| *rule != json!([]));
             }
         }
-        let spec = Spec::parse(&serde_json::from_value(self.object.clone())?).spec?;
+        let spec = Spec::parse(&DynamicObject::deserialize(&self.object)?).spec?;
         spec.policy(|_| Seconds::ZERO)?;
         ensure_rules(&spec)?;
         let mut written = self.spec().take();
@@ -132,6 +135,7 @@ impl Draft {
         match written {
             Value::Object(fields) => fields.retain(|name, value| {
                 match read.get(name) {
+                    Some(read) if read == value => {}
                     Some(read) => self.drop_unknown_fields(&format!("{place}/{name}"), value, read),
                     None if *value == json!([]) || *value == json!({}) => {}
                     None => self.notes.push(Note {

@@ -7,7 +7,7 @@ pub(super) mod kept;
 mod placeholder;
 mod triggers;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use autoscaler_api::limits::{MAX_METRIC_NAME, MAX_SCHEDULES};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
@@ -23,6 +23,9 @@ use crate::promql::bracketed;
 
 /// The seconds between two decisions of KEDA's HPA, which is also the operator's default.
 const HPA_INTERVAL: u32 = 15;
+
+/// The maximum number of triggers. At most 40 can become metrics and schedules, but a formula can combine more.
+const MAX_TRIGGERS: usize = 100;
 
 const FIELDS: [&str; 9] = [
     "scaleTargetRef",
@@ -40,6 +43,11 @@ pub(super) fn fill(draft: &mut Draft, object: &Value) -> Result<()> {
     let spec = &object["spec"];
     let triggers = spec["triggers"].as_array().filter(|triggers| !triggers.is_empty());
     let triggers: Vec<&Value> = triggers.context("it has no triggers")?.iter().collect();
+    ensure!(
+        triggers.len() <= MAX_TRIGGERS,
+        "it has {} triggers, and the limit is {MAX_TRIGGERS}: merge triggers, or use --keep-keda",
+        triggers.len()
+    );
     let modifiers = &spec["advanced"]["scalingModifiers"];
     let combined = optional(modifiers, "formula")
         .map(|_| formula::trigger(modifiers, &triggers))

@@ -10,15 +10,19 @@ use autoscaler_promql::archive::{Archive, Points};
 use autoscaler_promql::plan::Fix;
 use autoscaler_promql::{Leaf, PlannedQuery, QueryPlan, When, label};
 use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
 
 use super::finding::{Mistake, QUERY, Rule};
 use super::query::Facts;
 use crate::metric::Metric;
 use crate::prometheus::to_error;
-use crate::promql::picked;
+use crate::promql::{escaped, picked};
 
 /// The period in which the resets of a counter are counted, and the values of copies are compared.
 const PERIOD: SignedDuration = SignedDuration::from_mins(15);
+
+/// The maximum number of addresses that a selector lists. More could make a URL too long.
+const MAX_LISTED: usize = 100;
 
 /// Returns the first cause that inflates a metric's result.
 pub(super) async fn find(
@@ -41,14 +45,15 @@ pub(super) async fn find(
     let may_count_twice = query.plan().is_ok_and(|plan| !plan.is_mean);
     let sums_queues = written.per_pod.is_none() && query.plan().is_ok_and(QueryPlan::is_sum_of_queues);
     for leaf in metric.leaves() {
-        if may_count_twice && let Some(mistake) = check.copies(&leaf, sums_queues).await? {
+        let up = check.scrape_targets(&leaf).await?;
+        if may_count_twice && let Some(mistake) = check.copies(&leaf, &up, sums_queues).await? {
             return Ok(Some(mistake));
         }
         // The rule `RateOfGauge` reports a gauge.
         let is_gauge = facts.is_counter.get(leaf.selector.name()) == Some(&false);
         if matches!(leaf.rate_function, Some("rate" | "irate" | "increase"))
             && !is_gauge
-            && let Some(mistake) = check.frequent_resets(&leaf).await?
+            && let Some(mistake) = check.frequent_resets(&leaf, &up).await?
         {
             return Ok(Some(mistake));
         }
@@ -67,13 +72,27 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
+    /// Returns a selector of `up` that includes the scrape targets of a selector's series. Without the list of their
+    /// addresses, each autoscaler would read the scrape targets of all others.
+    async fn scrape_targets(&self, leaf: &Leaf) -> Result<String> {
+        let recent = leaf.function_over_range("last_over_time", PERIOD, SignedDuration::ZERO);
+        let text = format!("topk({}, count by (instance) ({recent}))", MAX_LISTED + 1);
+        let found = self.ask(&text).await?;
+        if found.len() > MAX_LISTED {
+            return Ok("up".to_owned());
+        }
+        let address = |one: &Points| escaped(one.labels.get("instance").unwrap_or_default());
+        let addresses: Vec<_> = found.iter().map(address).collect();
+        Ok(format!("up{{instance=~{}}}", json!(addresses.join("|"))))
+    }
+
     /// Finds copies of a selector's series. The remedy removes every kind of copy that lowers the result.
-    async fn copies(&self, leaf: &Leaf, sums_queues: bool) -> Result<Option<Mistake>> {
+    async fn copies(&self, leaf: &Leaf, up: &str, sums_queues: bool) -> Result<Option<Mistake>> {
         let selector = leaf.instant(SignedDuration::ZERO);
         // `up` has only the labels of a scrape target, so an application's own labels are never merged.
-        let targets = self.ask(&format!("up and on (job, instance) {selector}")).await?;
+        let targets = self.ask(&format!("{up} and on (job, instance) {selector}")).await?;
         // Pods on the host's network share an address. A job that names no pod can still scrape a copy.
-        let pods = "count by (instance) (count by (instance, pod) (up{pod!=\"\"}))";
+        let pods = format!("count by (instance) (count by (instance, pod) ({up}) unless on (pod) vector(1))");
         let is_shared = self
             .result(&format!("max({pods} and on (instance) {selector})"))
             .await?
@@ -166,10 +185,10 @@ impl Check<'_> {
 
     /// Finds a counter that falls more than three times, and in more than one of seven scrapes. Two processes that answer
     /// at random make it fall in one of four. A container that keeps crashing also fails scrapes, so it does not count.
-    async fn frequent_resets(&self, leaf: &Leaf) -> Result<Option<Mistake>> {
+    async fn frequent_resets(&self, leaf: &Leaf, up: &str) -> Result<Option<Mistake>> {
         let of = |function| leaf.function_over_range(function, PERIOD, SignedDuration::ZERO);
         let (resets, samples) = (of("resets"), of("count_over_time"));
-        let failed = format!("min_over_time(up[{}s]) == 0", PERIOD.as_secs());
+        let failed = format!("min_over_time({up}[{}s]) == 0", PERIOD.as_secs());
         let frequent = format!("({resets}) > 3 and ({resets}) * 7 > ({samples})");
         let count = self
             .result(&format!("max(({frequent}) unless on (job, instance) ({failed}))"))

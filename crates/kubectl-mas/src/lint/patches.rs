@@ -1,6 +1,7 @@
 //! Tells kustomize's patches from complete objects. A patch lacks fields that its base has, so their absence is no
 //! mistake.
 
+use std::cmp::Ordering;
 use std::collections::{HashMap, HashSet};
 use std::path::{Component, Path, PathBuf};
 
@@ -12,11 +13,10 @@ use crate::manifest::{HPA, Identity, Manifest};
 /// The complete objects among some manifests.
 #[derive(Default)]
 pub(super) struct Bases<'a> {
-    /// Several directories can have an object of one name, as `prod/` and `staging/` do.
-    objects: HashMap<Identity<'a>, Vec<&'a Manifest>>,
+    objects: HashMap<Identity<'a>, Namesakes<'a>>,
     may_have_patches: bool,
     /// The files that a kustomization lists as patches.
-    patch_files: HashSet<PathBuf>,
+    patch_files: HashSet<&'a Path>,
     /// The directories that have a kustomization.
     overlays: HashSet<&'a Path>,
     /// The names of the MetricAutoscalers that have a target.
@@ -26,22 +26,50 @@ pub(super) struct Bases<'a> {
     resized: HashSet<[&'a str; 2]>,
 }
 
+/// The objects of one name whose files are at or below a path. Several directories can have one, as `prod/` and
+/// `staging/` do.
+#[derive(Default)]
+struct Namesakes<'a> {
+    count: usize,
+    /// The fewest steps from the path down to a file, and the object there. It is `None` if several are equally near.
+    nearest: Option<(usize, Option<&'a Manifest>)>,
+    below: HashMap<Component<'a>, Self>,
+}
+
+impl<'a> Namesakes<'a> {
+    fn add(&mut self, path: &[Component<'a>], manifest: &'a Manifest) {
+        self.count += 1;
+        match self.nearest.map(|(steps, _)| path.len().cmp(&steps)) {
+            None | Some(Ordering::Less) => self.nearest = Some((path.len(), Some(manifest))),
+            Some(Ordering::Equal) => self.nearest = Some((path.len(), None)),
+            Some(Ordering::Greater) => {}
+        }
+        if let [first, rest @ ..] = path {
+            self.below.entry(*first).or_default().add(rest, manifest);
+        }
+    }
+}
+
 impl<'a> Bases<'a> {
     pub(super) fn new(manifests: &'a [Manifest]) -> Self {
         let ours = manifests
             .iter()
             .filter(|it| it.kind() == KIND && has(it, "/spec/scaleTargetRef"));
         let kustomizations = manifests.iter().filter(|it| it.kind() == "Kustomization");
+        let listed: HashSet<_> = manifests.iter().flat_map(listed_patches).collect();
+        let mut patch_files: HashSet<_> = manifests.iter().filter_map(Manifest::file).collect();
+        patch_files.retain(|file| !listed.is_empty() && file.canonicalize().is_ok_and(|it| listed.contains(&it)));
         let mut bases = Self {
             overlays: kustomizations.filter_map(Manifest::directory).collect(),
             may_have_patches: true,
-            patch_files: manifests.iter().flat_map(listed_patches).collect(),
+            patch_files,
             names: ours.map(Manifest::name).collect(),
             ..Self::default()
         };
-        for manifest in manifests {
+        for manifest in manifests.iter().filter(|it| !it.is_autoscaler()) {
             if !bases.is_patch(manifest) {
-                bases.objects.entry(manifest.identity()).or_default().push(manifest);
+                let namesakes = bases.objects.entry(manifest.identity()).or_default();
+                namesakes.add(&path(manifest), manifest);
             } else if manifest.object["spec"]["template"]
                 .to_string()
                 .contains("\"resources\"")
@@ -54,8 +82,13 @@ impl<'a> Bases<'a> {
 
     /// Takes every object as complete, as those of a cluster or of a rendered kustomization must be.
     pub(super) fn without_patches(manifests: &'a [Manifest]) -> Self {
+        let alone = |manifest: &'a Manifest| {
+            let mut namesakes = Namesakes::default();
+            namesakes.add(&[], manifest);
+            (manifest.identity(), namesakes)
+        };
         Self {
-            objects: manifests.iter().map(|it| (it.identity(), vec![it])).collect(),
+            objects: manifests.iter().map(alone).collect(),
             ..Self::default()
         }
     }
@@ -73,8 +106,7 @@ impl<'a> Bases<'a> {
             _ if manifest.is_autoscaler() => !has_target,
             _ => !has(manifest, "/spec/selector"),
         };
-        let file = || manifest.file()?.canonicalize().ok();
-        is_partial || file().is_some_and(|file| self.patch_files.contains(&file))
+        is_partial || manifest.file().is_some_and(|file| self.patch_files.contains(file))
     }
 
     /// Returns an autoscaler's target, if it is among the manifests and its resources are known.
@@ -88,21 +120,19 @@ impl<'a> Bases<'a> {
 
     /// Returns the manifest of an autoscaler's target. Among several, that is the nearest, unless that is ambiguous.
     pub(super) fn target(&self, autoscaler: &Manifest) -> Option<&'a Manifest> {
+        let all = self.objects.get(&autoscaler.target())?;
         let own = path(autoscaler);
-        let mut candidates = Vec::new();
-        for workload in self.objects.get(&autoscaler.target())? {
-            let other = path(workload);
-            let common = own.iter().zip(&other).take_while(|(one, other)| one == other).count();
-            candidates.push(((own.len() - common, other.len() - common), *workload));
+        let (mut near, mut steps_up) = (all, own.len());
+        for component in &own {
+            let Some(nearer) = near.below.get(component) else { break };
+            (near, steps_up) = (nearer, steps_up - 1);
         }
-        candidates.sort_by_key(|(distance, _)| *distance);
         // The base of an overlay can be further away than another overlay.
         let is_overlay = autoscaler.directory().is_some_and(|it| self.overlays.contains(it));
-        match candidates[..] {
-            [(first, _), (second, _), ..] if first == second => None,
-            [((steps_up, _), _), _, ..] if is_overlay && steps_up > 1 => None,
-            _ => Some(candidates.first()?.1),
+        if all.count > 1 && is_overlay && steps_up > 1 {
+            return None;
         }
+        near.nearest?.1
     }
 }
 
@@ -113,7 +143,7 @@ fn path(manifest: &Manifest) -> Vec<Component<'_>> {
 }
 
 fn has(manifest: &Manifest, pointer: &str) -> bool {
-    manifest.object.pointer(pointer).is_some()
+    manifest.field(pointer).is_some()
 }
 
 /// Returns the files of a kustomization's patches.

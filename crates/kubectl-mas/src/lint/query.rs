@@ -84,9 +84,9 @@ pub(super) fn mistakes(
     let range = advised_range(known, interval);
     let short = short_range(query, facts, known, range);
     let is_zero_anyway = metric.policy.when_missing == WhenMissing::Zero;
-    let zero = query
-        .with_fixes(&[Fix::Zero])
-        .filter(|_| !is_zero_anyway)
+    let zero = (plan.has_constant && !is_zero_anyway)
+        .then(|| query.with_fixes(&[Fix::Zero]))
+        .flatten()
         .map(|better| {
             let message = "or vector(0) turns missing series into no load, which scales down";
             Mistake::new(Rule::OrVectorZero, QUERY, message)

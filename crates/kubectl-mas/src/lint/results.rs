@@ -48,7 +48,7 @@ pub(super) async fn mistakes(
         }
         Err(rejection) => return Err(to_error(rejection)),
     };
-    let (slowest, absent) = selectors(archive, query, namespace, now).await.map_err(to_error)?;
+    let (slowest, absent) = selectors(archive, metric, namespace, now).await.map_err(to_error)?;
     facts.scrape_interval = slowest;
     for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
         let name = leaf.selector.name();
@@ -89,12 +89,12 @@ pub(super) async fn mistakes(
 /// Returns the longest scrape interval among the query's selectors, and the first selector that matches no series.
 async fn selectors(
     archive: &Archive,
-    query: &PlannedQuery,
+    metric: &Metric,
     namespace: &str,
     now: Timestamp,
 ) -> Result<(Option<SignedDuration>, Option<String>), Refusal> {
     let (mut slowest, mut absent) = (None, None);
-    for leaf in query.plan().iter().flat_map(|plan| &plan.leaves) {
+    for leaf in metric.leaves() {
         let selector = leaf.selector.instant(SignedDuration::ZERO);
         match scrape_interval(archive, &selector, namespace, now).await {
             Ok(None) => absent = absent.or(Some(selector)),

@@ -1,10 +1,14 @@
 //! Finds what the API server or the operator would reject or ignore in a manifest.
 
+use std::collections::HashMap;
+
 use anyhow::Error;
 use autoscaler_api::{GROUP, KIND, SpecError};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::finding::{Mistake, Rule};
+use super::schema::Schema;
 use super::validator::Validator;
 use crate::autoscaler::Autoscaler;
 use crate::documents::Document;
@@ -13,8 +17,8 @@ use crate::setting::pointer;
 
 /// The schemas of all kinds of autoscaler.
 pub(super) struct Schemas {
-    /// The schema of a whole object, by kind and API version.
-    all: Value,
+    /// The schema of a whole object, by kind and API version. The current version comes first.
+    all: HashMap<String, Vec<(String, Schema)>>,
     validator: Validator,
 }
 
@@ -30,14 +34,20 @@ impl Schemas {
             let name = format!("{GROUP}/{}", version["name"].as_str().unwrap_or_default());
             all[KIND][name] = version["schema"]["openAPIV3Schema"]["properties"]["spec"].clone();
         }
-        let kinds = all.as_object_mut().into_iter().flatten();
-        for (_, spec) in kinds.filter_map(|(_, versions)| versions.as_object_mut()).flatten() {
+        let of_object = |(version, spec): (&String, &Value)| {
             let fields =
                 json!({"apiVersion": {}, "kind": {}, "metadata": written["metadata"], "spec": spec, "status": {}});
-            *spec = json!({"required": ["spec"], "properties": fields});
-        }
+            let schema = Schema::deserialize(json!({"required": ["spec"], "properties": fields}));
+            (version.clone(), schema.expect("the built-in schemas are valid"))
+        };
+        let of_kind = |(kind, versions): (&String, &Value)| {
+            (
+                kind.clone(),
+                versions.as_object().into_iter().flatten().map(of_object).collect(),
+            )
+        };
         Self {
-            all,
+            all: all.as_object().into_iter().flatten().map(of_kind).collect(),
             validator: Validator::new(),
         }
     }
@@ -47,9 +57,9 @@ impl Schemas {
         if !manifest.is_from_a_file() {
             return Vec::new();
         }
-        let versions = &self.all[manifest.kind()];
-        let Some(schema) = versions.get(object["apiVersion"].as_str().unwrap_or_default()) else {
-            let current = versions.as_object().and_then(|versions| versions.keys().next());
+        let versions = self.all.get(manifest.kind()).map_or_default(Vec::as_slice);
+        let Some((_, schema)) = versions.iter().find(|(version, _)| object["apiVersion"] == *version) else {
+            let current = versions.first().map(|(version, _)| version);
             let message = "the API version is unknown, or is no longer served";
             let better = current.map(|version| format!("apiVersion: {version}, with the fields of that version"));
             return vec![Mistake::new(Rule::Invalid, "/apiVersion", message).better(better)];

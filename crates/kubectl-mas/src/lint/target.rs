@@ -27,10 +27,14 @@ pub(super) fn mistake(
     tolerance: Quantity,
 ) -> Option<Mistake> {
     let target = metric.policy.target?;
+    let wrong = metric.wrong_target(shape);
+    if wrong.is_none() && metric.resource().is_none() {
+        return None;
+    }
     let (place, written) = metric.written_target()?;
     let has_type = metric.query.is_none();
     let new_target = |kind, amount| Fix::Target { kind, amount, has_type };
-    if let Some(found) = metric.wrong_target(shape) {
+    if let Some(found) = wrong {
         let mistake = Mistake::new(found.kind.into(), &place, found.message).with_fix(match found.remedy {
             Remedy::Query { .. } => Fix::Text(found.remedy.to_string()),
             Remedy::Value => new_target(TargetKind::Value, written.to_string()),

@@ -1,3 +1,5 @@
+mod growth;
+
 use rstest::rstest;
 
 use super::*;

@@ -1,6 +1,7 @@
 //! Finds workloads whose replicas are set by more than one writer (R22).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::ptr;
 
 use autoscaler_api::KIND;
 
@@ -48,20 +49,24 @@ pub(super) fn findings<'a>(manifests: &'a [Manifest], bases: &Bases<'_>) -> Vec<
             findings.push((writer, mistake.locate(writer)));
         }
     }
-    let mut autoscalers: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for manifest in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
-        let with_target = (manifest, bases.target(manifest));
-        autoscalers.entry(manifest.target()).or_default().push(with_target);
+    // Another directory can have a workload of the same name, with an autoscaler of its own. So each autoscaler is listed
+    // under its target's manifest, and under `None` for the patches, which may belong to any of them.
+    let rank = |it: &Manifest| (!it.acts(), it.kind() == KIND);
+    let mut foremost = HashMap::new();
+    for autoscaler in manifests.iter().filter(|it| it.is_autoscaler() && !bases.is_patch(it)) {
+        for workload in [None, bases.target(autoscaler).map(ptr::from_ref)] {
+            let known = foremost.entry((autoscaler.target(), workload)).or_insert(autoscaler);
+            if rank(autoscaler) < rank(known) {
+                *known = autoscaler;
+            }
+        }
     }
     for workload in manifests.iter().filter(|it| it.applied_replicas().is_some()) {
         let is_zero = workload.applied_replicas() == Some(0.0);
-        // Another directory can have a workload of the same name, with an autoscaler of its own.
-        let is_patch = bases.is_patch(workload);
-        let own = autoscalers.get(&workload.identity()).into_iter().flatten();
-        let own = own.filter(|(_, target)| is_patch || target.is_some_and(|it| std::ptr::eq(it, workload)));
+        let complete = (!bases.is_patch(workload)).then_some(ptr::from_ref(workload));
+        let writer = foremost.get(&(workload.identity(), complete)).copied();
         // Warn a dry run of 0 replicas too: KEDA restarts the pods after such an apply, but a MetricAutoscaler will not.
-        let own = own.map(|(autoscaler, _)| *autoscaler).filter(|it| it.acts() || is_zero);
-        let Some(writer) = own.min_by_key(|it| (!it.acts(), it.kind() == KIND)) else {
+        let Some(writer) = writer.filter(|it| it.acts() || is_zero) else {
             continue;
         };
         let message = if is_zero {

@@ -179,3 +179,15 @@ fn only_an_arithmetic_formula_becomes_one_query(#[case] formula: &str, #[case] e
         Err(why) => assert!(file(&text).errors[0].contains(why), "{:?}", file(&text).errors),
     }
 }
+
+#[test]
+fn more_than_a_hundred_triggers_are_refused_with_the_limit() {
+    let cron = "{type: cron, metadata: {timezone: UTC, start: 0 8 * * *, end: 0 9 * * *, desiredReplicas: '2'}}";
+    let errors = |count| file(&scaled_object("", &vec![cron; count])).errors.concat();
+    assert!(
+        errors(101).contains("101 triggers, and the limit is 100"),
+        "{}",
+        errors(101)
+    );
+    assert_eq!(errors(32), "");
+}

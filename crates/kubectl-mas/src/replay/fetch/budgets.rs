@@ -8,23 +8,27 @@ use kube::core::{DynamicObject, Selector, SelectorExt};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::manifest::Manifest;
+use crate::manifest::{BUDGET, Manifest};
 
-const BUDGET: &str = "PodDisruptionBudget";
+/// A budget, and its selector. That is `None` if it is invalid, and so may select any pod.
+type Selecting = (Value, Option<Selector>);
 
 /// The budgets that could be read.
 pub(crate) struct AllBudgets {
-    by_namespace: HashMap<String, Vec<Value>>,
+    by_namespace: HashMap<String, Vec<Selecting>>,
     /// The reason why there may be others.
     doubt: Option<&'static str>,
 }
 
 impl AllBudgets {
     pub(crate) fn from_manifests(manifests: &[Manifest]) -> Self {
-        let mut by_namespace = HashMap::<String, Vec<Value>>::new();
+        let mut by_namespace = HashMap::<String, Vec<Selecting>>::new();
         for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
             let namespace = budget.identity()[0].to_owned();
-            by_namespace.entry(namespace).or_default().push(budget.object.clone());
+            by_namespace
+                .entry(namespace)
+                .or_default()
+                .extend(with_selector(budget.object.clone()));
         }
         Self {
             by_namespace,
@@ -44,7 +48,10 @@ impl AllBudgets {
         };
         self.doubt = None;
         for (namespace, budget) in budgets {
-            self.by_namespace.entry(namespace).or_default().push(budget);
+            self.by_namespace
+                .entry(namespace)
+                .or_default()
+                .extend(with_selector(budget));
         }
     }
 
@@ -64,16 +71,13 @@ pub(crate) struct Budgets {
 
 impl Budgets {
     /// Chooses among the budgets of the workload's namespace. If its labels are unknown, each may select its pods.
-    fn new(all: &[Value], workload: Option<&Value>, doubt: Option<&'static str>) -> Self {
+    fn new(all: &[Selecting], workload: Option<&Value>, doubt: Option<&'static str>) -> Self {
         let labels = workload.map(|it| it["spec"]["template"]["metadata"]["labels"].clone());
         let labels: Option<BTreeMap<String, String>> = labels.and_then(|it| serde_json::from_value(it).ok());
         let mut selecting = Vec::new();
-        for budget in all {
-            let Ok(selector) = serde_json::from_value::<LabelSelector>(budget["spec"]["selector"].clone()) else {
-                continue;
-            };
-            let selects = match (Selector::try_from(selector), &labels) {
-                (Ok(selector), Some(labels)) => selector.matches(labels),
+        for (budget, selector) in all {
+            let selects = match (selector, &labels) {
+                (Some(selector), Some(labels)) => selector.matches(labels),
                 _ => true,
             };
             if selects {
@@ -94,6 +98,12 @@ impl Budgets {
         let budget = self.selecting.iter().find(blocks)?;
         Some(budget["metadata"]["name"].as_str().unwrap_or_default())
     }
+}
+
+/// Parses a budget's selector. Returns `None` without one, because the budget then selects no pod.
+fn with_selector(budget: Value) -> Option<Selecting> {
+    let selector: LabelSelector = serde_json::from_value(budget["spec"]["selector"].clone()).ok()?;
+    Some((budget, Selector::try_from(selector).ok()))
 }
 
 /// Converts a number or a percentage to pods. Kubernetes rounds up.

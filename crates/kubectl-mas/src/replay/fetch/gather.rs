@@ -171,7 +171,7 @@ impl<'a> Gatherer<'a> {
             return Ok(Vec::new());
         }
         let query = self.queries(&choice.present).scrape_targets();
-        let targets = self.ranges.fetch("the scrape targets", &query).await?;
+        let targets = self.ranges.fetch_shared("the scrape targets", &query).await?;
         Ok(targets.iter().map(|count| matches!(count, Sample::Number(_))).collect())
     }
 
@@ -317,8 +317,11 @@ impl<'a> Gatherer<'a> {
             (query, _) = self.queries(autoscaler).metric_query(metric)?;
             totals = self.fetch(&about, &query).await?;
         }
-        self.total_queries
-            .insert(metric.name().to_owned(), TotalQuery { query, unit: 1.0 });
+        // A query with `series` gives a total as it is written.
+        if metric.query.as_ref().and_then(PlannedQuery::pick).is_none() {
+            self.total_queries
+                .insert(metric.name().to_owned(), TotalQuery { query, unit: 1.0 });
+        }
         if is_of_pods {
             return Ok(self.per_pod_load(metric, totals, spans));
         }

@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::autoscaler::Autoscaler;
 use crate::manifest::{HPA, SCALED_OBJECT};
 use crate::metric::Metric;
-use crate::promql::{bracketed, picked};
+use crate::promql::{bracketed, escaped, picked};
 use crate::text::quoted;
 
 /// The kube-state-metrics series for the desired and the Ready replicas of each workload kind.
@@ -367,16 +367,16 @@ pub(crate) fn usage_metric(resource: &str) -> Result<&'static str> {
 
 /// Returns a regular expression for the names that a workload's controller gives its pods.
 fn pod_names(kind: &str, name: &str) -> String {
-    let escaped = regex_lite::escape(name).replace(r"\-", "-");
+    let whole = escaped(name);
     match kind {
-        "StatefulSet" => format!("{escaped}-[0-9]+"),
+        "StatefulSet" => format!("{whole}-[0-9]+"),
         // A generated name keeps 58 characters, and ends with five random ones.
         _ if name.len() > LONGEST_WHOLE_NAME => {
             let kept: String = format!("{name}-").chars().take(58).collect();
-            format!("{}({RANDOM}+-?)+", regex_lite::escape(&kept).replace(r"\-", "-"))
+            format!("{}({RANDOM}+-?)+", escaped(&kept))
         }
-        "ReplicaSet" | "ReplicationController" => format!("{escaped}-{RANDOM}{{5}}"),
-        _ => format!("{escaped}-{RANDOM}{{1,10}}-{RANDOM}{{5}}"),
+        "ReplicaSet" | "ReplicationController" => format!("{whole}-{RANDOM}{{5}}"),
+        _ => format!("{whole}-{RANDOM}{{1,10}}-{RANDOM}{{5}}"),
     }
 }
 

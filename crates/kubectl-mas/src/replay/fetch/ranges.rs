@@ -43,6 +43,16 @@ impl<'a> Ranges<'a> {
 
     /// Runs the query, and returns one sample for each step.
     pub(crate) async fn fetch(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
+        self.fetch_pieces(about, query, false).await
+    }
+
+    /// Runs a query that is the same for all autoscalers. Those with the same grid share its result.
+    pub(crate) async fn fetch_shared(&mut self, about: &str, query: &str) -> Result<Vec<Sample>> {
+        // A phase is that of one autoscaler.
+        self.fetch_pieces(about, query, self.grid.phase.is_zero()).await
+    }
+
+    async fn fetch_pieces(&mut self, about: &str, query: &str, is_shared: bool) -> Result<Vec<Sample>> {
         let (grid, bar) = (self.grid, progress(&format!("reading {about}"), self.grid.steps));
         let mut samples = vec![Sample::Missing; grid.steps];
         let mut pieces = Pieces::new(grid.steps, grid.step);
@@ -55,7 +65,12 @@ impl<'a> Ranges<'a> {
                 end: grid.time(part.end - usize::from(grid.phase.is_zero())),
                 step: grid.step,
             };
-            match self.archive.ask(query, self.namespace, when).await {
+            let response = if is_shared {
+                self.archive.ask_once(query, self.namespace, when).await
+            } else {
+                self.archive.ask(query, self.namespace, when).await
+            };
+            match response {
                 Ok(response) => {
                     self.keep(response, &part, &mut samples);
                     pieces.advance();

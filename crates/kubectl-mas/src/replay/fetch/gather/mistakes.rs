@@ -54,7 +54,7 @@ async fn raw_counter(
     }
     let scrapes = scrape_interval(
         archive,
-        &plan.leaves.first()?.name(),
+        &metric.leaves().first()?.name(),
         &autoscaler.namespace,
         Timestamp::now(),
     )
