@@ -217,11 +217,11 @@ node-packages: ## Install the Debian or Ubuntu packages that real nodes need (co
 ##@ Benchmarks, model checking and fuzzing
 
 # The measurements of docs/benchmarks.md. Each is a target below.
-BENCHMARKS := scale reaction self-heal latency source membership forecast replay
+BENCHMARKS := scale reaction self-heal latency source membership forecast replay interfaces
 OF ?= scale
 
 .PHONY: bench $(addprefix bench-,$(BENCHMARKS))
-bench: ## Measure a section of docs/benchmarks.md (Linux; OF=scale|reaction|self-heal|latency|source|membership|forecast|replay)
+bench: ## Measure a section of docs/benchmarks.md (Linux; OF=scale|reaction|self-heal|latency|source|membership|forecast|replay|interfaces)
 	@$(if $(filter-out $(BENCHMARKS),$(OF)),$(error OF must be among: $(BENCHMARKS)))
 	@$(EACH); each $(addprefix bench-,$(OF))
 
@@ -262,6 +262,12 @@ bench-forecast: binaries
 bench-replay: binaries
 	$(CARGO) build --locked --release --package kubectl-mas
 	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
+
+# Measures each command of the plugin and each part of the operator, and prints a table (about 5 minutes plus the builds).
+bench-interfaces: binaries
+	@$(call packages,/usr/bin/time,time)
+	$(CARGO) build --locked --release --package kubectl-mas --package metric-autoscaler
+	$(PROGRAMS)/bench interfaces $(BUILT)/release/kubectl-mas $(BUILT)/release/metric-autoscaler
 
 # Measures how a latency target follows a step of the load, at real speed (about 25 minutes).
 bench-latency: binaries

@@ -189,23 +189,7 @@ impl Cluster {
     }
 
     pub(crate) async fn send(&self, method: Method, objects: impl Iterator<Item = (String, Value)>) -> Result<()> {
-        let client = self.plane.client_as_admin();
-        let kind = if method == Method::PATCH {
-            "application/merge-patch+json"
-        } else {
-            "application/json"
-        };
-        let send = async |(path, object): (String, Value)| {
-            let request = http::Request::builder()
-                .method(&method)
-                .uri(path)
-                .header("content-type", kind);
-            client
-                .request_text(request.body(object.to_string().into_bytes())?)
-                .await?;
-            Ok(())
-        };
-        stream::iter(objects).map(send).buffer_unordered(16).try_collect().await
+        send(&self.plane, method, objects).await
     }
 
     pub(crate) fn set_load(&self, services: &[Service], shape: &Shape) {
@@ -269,7 +253,7 @@ fn prometheus_options(run: Run, services: &[Service]) -> PrometheusOptions {
 }
 
 /// Installs the CRD and RBAC from `config/`, plus cluster-admin for the HPA and KEDA. Returns the contender's token.
-async fn install(plane: &ControlPlane, contender: Contender) -> Result<String> {
+pub(crate) async fn install(plane: &ControlPlane, contender: Contender) -> Result<String> {
     plane.run(&["create", "namespace", OPERATOR]).await?;
     for part in ["config/crd", "config/rbac", "config/priority"] {
         plane.run(&["apply", "-k", part]).await?;
@@ -297,4 +281,29 @@ async fn install(plane: &ControlPlane, contender: Contender) -> Result<String> {
     Ok(plane
         .service_account_token(OPERATOR, OPERATOR, Duration::from_hours(2))
         .await?)
+}
+
+/// Sends each object to its path, as the administrator.
+pub(crate) async fn send(
+    plane: &ControlPlane,
+    method: Method,
+    objects: impl Iterator<Item = (String, Value)>,
+) -> Result<()> {
+    let client = plane.client_as_admin();
+    let kind = if method == Method::PATCH {
+        "application/merge-patch+json"
+    } else {
+        "application/json"
+    };
+    let send = async |(path, object): (String, Value)| {
+        let request = http::Request::builder()
+            .method(&method)
+            .uri(path)
+            .header("content-type", kind);
+        client
+            .request_text(request.body(object.to_string().into_bytes())?)
+            .await?;
+        Ok(())
+    };
+    stream::iter(objects).map(send).buffer_unordered(16).try_collect().await
 }

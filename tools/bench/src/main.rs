@@ -9,6 +9,7 @@ mod cluster;
 mod contender;
 mod experiment;
 mod figures;
+mod interfaces;
 mod page;
 mod pods;
 mod requests;
@@ -42,6 +43,13 @@ enum Command {
         /// The runs to measure, such as `series:10000` or `plain:5000:unready`. Defaults to all.
         runs: Vec<Run>,
     },
+    /// Measures each interface on a small and a large input, and prints a table.
+    Interfaces {
+        /// The plugin's binary.
+        plugin: PathBuf,
+        /// The operator's binary.
+        operator: PathBuf,
+    },
     /// Writes docs/benchmarks.md.
     Page {
         /// The folder with the figures of all runs.
@@ -60,6 +68,10 @@ async fn main() -> Result<()> {
         } => {
             let runs = if runs.is_empty() { Run::ALL.into() } else { runs };
             Box::pin(measure(&operator, &results, runs)).await
+        }
+        Command::Interfaces { plugin, operator } => {
+            println!("\n{}", Box::pin(interfaces::measure(&plugin, &operator)).await?);
+            Ok(())
         }
         Command::Page { results } => page::write(&results, Path::new("docs")),
     }
