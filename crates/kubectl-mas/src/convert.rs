@@ -79,6 +79,7 @@ pub(crate) async fn run(
             }
             converter.text(text);
         }
+        // The warnings about targets come first, but need the objects of all files.
         let of_objects = take(&mut converter.out.warnings);
         let manifests = take(&mut converter.manifests);
         converter.warn_of_targets(&manifests);
@@ -192,19 +193,22 @@ impl Converter<'_> {
     /// Returns the converted document, or `None` if it stays as it is.
     fn document(&mut self, document: &Document<'_>) -> Option<String> {
         let place = format!("{}line {}", self.file, document.line);
-        let is_named = [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind));
-        let (objects, causes): (Vec<Value>, Vec<String>) = match self.parser.parse(document) {
-            Ok(parsed) => {
-                let objects: Vec<_> = documents::objects(parsed).map(|(_, object)| object).collect();
-                let causes = objects.iter().filter_map(manifest::misspelling).collect();
-                (objects, causes)
-            }
-            Err(error) => (Vec::new(), Vec::from_iter(is_named.then(|| error.to_string()))),
+        let mut fail = |cause: String| {
+            self.out
+                .errors
+                .push(format!("the document at {place} was not converted: {cause}"))
         };
-        for cause in causes {
-            let error = format!("the document at {place} was not converted: {cause}");
-            self.out.errors.push(error);
-        }
+        let parsed = match self.parser.parse(document) {
+            Ok(parsed) => parsed,
+            Err(error) => {
+                if [HPA, SCALED_OBJECT].iter().any(|kind| document.text.contains(kind)) {
+                    fail(error.to_string());
+                }
+                return None;
+            }
+        };
+        let objects: Vec<_> = documents::objects(parsed).map(|(_, object)| object).collect();
+        objects.iter().filter_map(manifest::misspelling).for_each(fail);
         let converted = self.converted(document, &objects, &place);
         let manifests = objects.into_iter().map(Manifest::from);
         self.manifests.extend(manifests.filter(|it| {

@@ -160,10 +160,11 @@ impl Metric {
     }
 
     /// Returns whether the load is a total that does not depend on the replicas, so that a query of it could have a
-    /// forecast.
+    /// forecast. A shared query has none.
     pub(crate) fn is_total_load(&self) -> bool {
         let is_total = |target: Target| target.kind() != TargetKind::Value && target.source() != Source::Memory;
-        self.policy.target.is_some_and(is_total) && !self.is_a_queue() && !self.is_a_schedule()
+        let is_shared = self.query.as_ref().and_then(PlannedQuery::pick).is_some();
+        self.policy.target.is_some_and(is_total) && !is_shared && !self.is_a_queue() && !self.is_a_schedule()
     }
 
     /// Returns whether the value depends on the replicas in a way that a replay cannot compute, as a latency does. A

@@ -27,7 +27,7 @@ pub struct Archive {
     deadline: Duration,
     /// The time in which the source must respond to a trivial query, after a request has timed out.
     grace: Duration,
-    /// Whether it has failed to. No further request is sent then.
+    /// Whether even a trivial query has timed out. No further request is sent then.
     is_stalled: AtomicBool,
     /// The results of [`Self::ask_once`].
     kept: Mutex<Vec<(Request, Matrix)>>,

@@ -267,7 +267,13 @@ async fn probe_and_check<S: Store>(
         Some(_) | None => {}
     }
     // This applies beside a hold too, which must not make an outage look like the normal wait after a deploy.
-    match Box::pin(understated::unready_replicas(store, &selectors, context)).await {
+    let missing = checked
+        .causes
+        .iter()
+        .filter_map(Cause::missing_pods)
+        .max()
+        .unwrap_or_default();
+    match Box::pin(understated::unready_replicas(store, &selectors, missing, context)).await {
         Ok(cause) => checked.causes.extend(cause),
         Err(failure) => checked.hold(Cause::ProbeFailed(failure)),
     }

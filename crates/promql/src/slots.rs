@@ -2,7 +2,7 @@
 //! of slots follows what the source can take (`limit`).
 //!
 //! Namespaces are served in turn. Within one, probes go first, because they complete an evaluation that has begun. A
-//! query keeps its place from one evaluation to the next until it gets a response, so none starves.
+//! query keeps its place from one evaluation to the next until it has had its turn, so none starves.
 //!
 //! A query whose last request timed out is called a laggard. All laggards together may use only half of the lowest
 //! number of slots. So hanging queries can block the others only once, until their first timeout.

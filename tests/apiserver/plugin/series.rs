@@ -105,3 +105,22 @@ async fn r30_plugin_picks_the_series_that_the_operator_would() {
     .await;
     assert_contains(&output, "returns 2 series");
 }
+
+#[tokio::test]
+async fn r30_lint_reports_a_query_that_fails_for_the_series_of_another_autoscaler() {
+    let series = [
+        r#"load{app="a"}"#,
+        r#"owner{app="a",service="cart"}"#,
+        r#"owner{app="a",service="mail"}"#,
+    ];
+    let add = |options, series| with_constant(options, series, 1.0);
+    let options = series.into_iter().fold(PrometheusOptions::default(), add);
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let input = picking("sum by (service) (load * on (app) group_left (service) owner)", "cart").to_string();
+    let (_, output, _) = mas(
+        &["lint", "-f", "-", "--prometheus", &prometheus.url()],
+        input.as_bytes(),
+    )
+    .await;
+    assert_contains(&output, "RefusedQuery");
+}

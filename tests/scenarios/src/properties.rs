@@ -105,15 +105,21 @@ fn reaction(setup: &Setup, (before, after): (u32, u32), is_checked: bool) -> Opt
     Some(INTERVAL * i32::try_from(evaluations).unwrap())
 }
 
-/// Returns the setup of the unchecked autoscaler. A late rate reads low, so for a scale-down its samples come on time, and
-/// its window is longer by their delay. Both autoscalers then remove their pods at the same time after a scrape, which
-/// decides how far Prometheus extrapolates the rates of those pods.
+/// Returns the setup of the unchecked autoscaler. A late rate reads low, so for a scale-down its samples come on time.
+/// Its window is up to one scrape shorter, so that both autoscalers remove their pods at the same time after a scrape.
+/// That decides how far Prometheus extrapolates the rates of those pods.
 fn reference(setup: &Setup, is_scale_up: bool) -> Setup {
     let mut reference = setup.clone();
     if !is_scale_up {
-        reference.window += std::mem::take(&mut reference.delay);
+        reference.window -= head_start(setup);
+        reference.delay = SignedDuration::ZERO;
     }
     reference
+}
+
+/// Returns the time that rounds the delay up to whole scrape intervals.
+fn head_start(setup: &Setup) -> SignedDuration {
+    seconds((-setup.delay.as_secs()).rem_euclid(setup.scrape.as_secs()))
 }
 
 /// Returns how much later than the unchecked autoscaler the target may reach its new replica count.
@@ -124,8 +130,8 @@ fn allowed_wait(setup: &Setup, is_scale_up: bool) -> SignedDuration {
     let wait = match (is_scale_up, series_end) {
         (true, true) if setup.range.is_none() => setup.delay + setup.scrape * 3,
         (true, _) => SignedDuration::ZERO,
-        (false, true) => setup.scrape * 2 + WINDOW,
-        (false, false) => setup.scrape * 2,
+        (false, true) => setup.delay + head_start(setup) + setup.scrape * 2 + WINDOW,
+        (false, false) => setup.delay + head_start(setup) + setup.scrape * 2,
     };
     // A scale-down ends the series of the removed pods. If they were pushed, Prometheus extrapolates their rates, so the
     // total reads a few percent high for one range. That can keep the last surplus replica for another window.

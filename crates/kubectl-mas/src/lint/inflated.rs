@@ -92,6 +92,7 @@ impl Check<'_> {
         // `up` has only the labels of a scrape target, so an application's own labels are never merged.
         let targets = self.ask(&format!("{up} and on (job, instance) {selector}")).await?;
         // Pods on the host's network share an address. A job that names no pod can still scrape a copy.
+        // `unless on (pod) vector(1)` drops the scrape targets that name no pod.
         let pods = format!("count by (instance) (count by (instance, pod) ({up}) unless on (pod) vector(1))");
         let is_shared = self
             .result(&format!("max({pods} and on (instance) {selector})"))

@@ -1,6 +1,7 @@
 //! Finds mistakes by sending each query to Prometheus and checking the current result.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use anyhow::Result;
 use autoscaler_api::PrometheusQuery;
@@ -37,7 +38,16 @@ pub(super) async fn mistakes(
     let namespace = &autoscaler.namespace;
     let now = Timestamp::now();
     let text = picked(query.text(), written.series.as_ref());
-    let series = match archive.ask(&text, namespace, When::At(now)).await {
+    let response = async {
+        if written.series.is_some() {
+            // The operator sends the whole query, which can fail for the series of another autoscaler.
+            static FIRST: LazyLock<Timestamp> = LazyLock::new(Timestamp::now);
+            let whole = format!("count({})", bracketed(query.text()));
+            archive.ask_once(&whole, namespace, When::At(*FIRST)).await?;
+        }
+        archive.ask(&text, namespace, When::At(now)).await
+    };
+    let series = match response.await {
         Ok(response) => response.series,
         Err(rejection) if is_query_error(&rejection) => {
             let mut mistake = Mistake::new(Rule::RefusedQuery, QUERY, to_error(rejection).to_string());

@@ -29,7 +29,7 @@ use self::cached_pod::CachedPod;
 pub(crate) use self::cached_pod::DELETION_COST;
 pub(crate) use self::cached_pod::TargetPod;
 pub(crate) use self::candidates::OwnedPod;
-use self::namespace::{Namespace, Subscriber};
+use self::namespace::{Subscriber, WatchGroup};
 use self::owner::{Owner, Ownership};
 pub(crate) use self::requests::Container;
 use self::selectors::PodSelector;
@@ -93,7 +93,7 @@ fn matching(pods: usize) -> String {
 }
 
 /// The watches of a namespace, by the names of the labels that they select.
-type Watches = HashMap<Vec<String>, Weak<Namespace>>;
+type Watches = HashMap<Vec<String>, Weak<WatchGroup>>;
 
 /// The pod watches of one leadership term, by namespace.
 pub(crate) struct Pods {
@@ -221,10 +221,10 @@ impl Pods {
             selector = selector.for_any_pod();
         }
         let known = watches.entry(selector.names()).or_default();
-        let create = || Arc::new(Namespace::new(name, self.client.clone(), self.end.clone()));
-        let namespace = known.upgrade().unwrap_or_else(create);
-        *known = Arc::downgrade(&namespace);
-        namespace.subscribe(selector)
+        let create = || Arc::new(WatchGroup::new(name, self.client.clone(), self.end.clone()));
+        let group = known.upgrade().unwrap_or_else(create);
+        *known = Arc::downgrade(&group);
+        group.subscribe(selector)
     }
 
     /// Follows the owner references upwards from a pod's direct owner, and returns whether the pod belongs to the

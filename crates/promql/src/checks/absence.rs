@@ -1,7 +1,7 @@
 //! Verifies that a missing result means no load (R4). This is needed because a workload whose scrapes fail looks just
 //! like an idle one.
 
-use autoscaler_core::{Cause, Measured, Quantity, Reading, WhenMissing};
+use autoscaler_core::{Cause, Measured, Quantity, Reading, Replicas, WhenMissing};
 use futures::future::try_join_all;
 
 use super::selected::Selected;
@@ -33,7 +33,7 @@ pub(super) async fn prove<S: Store>(
         return Err(cause);
     }
     selectors.iter().try_for_each(is_within_range)?;
-    let unready = understated::unready_replicas(store, &selectors, context).await;
+    let unready = understated::unready_replicas(store, &selectors, Replicas::ZERO, context).await;
     if let Some(cause) = unready.map_err(Cause::ProbeFailed)? {
         return Ok(Some(cause));
     }

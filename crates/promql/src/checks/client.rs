@@ -40,7 +40,7 @@ impl Prometheus {
             .filter(|_| has_only_others)
             .and_then(|own| response.first_pod(own.labels));
         let is_warned = response.warned;
-        // The response may have left the budget, so it must not wait for the probes.
+        // Free the response before the probes run, because the budget may no longer count it.
         drop(response);
         let probes = Probes::new(self, query, context, None, deadline);
         let mut checked = after_query(&probes, query.plan().ok(), result, may_be_zero, context).await;

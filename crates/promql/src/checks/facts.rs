@@ -84,13 +84,13 @@ pub struct Range {
     pub sparse_series: u64,
     /// The most samples that one series had in an earlier range.
     pub max_samples_before: u64,
-    /// The same count for the emptier of the two earlier ranges.
+    /// The most samples that one series had in the emptier of the two earlier ranges.
     pub max_samples_in_gap: u64,
     /// The most samples that one series has in the last five minutes.
     pub max_samples_5m: u64,
     /// The number of series one lookback ago.
     pub series_before: u64,
-    /// The number of current series of a rate that did not exist then.
+    /// The number of current series of a rate that did not exist one lookback ago.
     pub begun_series: u64,
 }
 

@@ -30,7 +30,9 @@ pub(super) async fn find<S: Store>(
         if is_total {
             causes.extend(new_pods(store, selected).await?);
         }
-        causes.extend(removed_pods(selected, context));
+        if is_total || context.per_pod.is_some() {
+            causes.extend(removed_pods(selected, context));
+        }
         let with_data = selected.pods_with_data();
         let sampled = checked.samples.iter().flat_map(|all| all.keys());
         let fading = sampled.filter(|pod| !with_data.contains(pod.as_str()));
@@ -96,9 +98,11 @@ fn removed_pods<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -
 }
 
 /// Reports the replicas that were unready within the lookback of a selector, unless its series are known to be foreign.
+/// `missing` pods are known to lack data.
 pub(super) async fn unready_replicas<S: Store>(
     store: &S,
     selectors: &[Selected<'_, S::Scope>],
+    missing: Replicas,
     context: &ProbeContext,
 ) -> Result<Option<Cause>, Failure> {
     let pods = context.known_pods();
@@ -110,7 +114,7 @@ pub(super) async fn unready_replicas<S: Store>(
         };
         // Otherwise the falling rates of these pods would look like spare capacity, and end the lock.
         if let Cause::UnreadyReplicas { count } | Cause::StuckReplicas { count } = &mut cause {
-            let lacking = Replicas::saturating(count.as_i128() + overdue_pods(selected, context) as i128);
+            let lacking = Replicas::saturating(count.as_i128() + overdue_pods(selected, missing, context) as i128);
             *count = lacking.min(context.workload.replicas);
         }
         if !current.pods.is_empty() || pods.names.is_none() || store.supplier(scope, pods).await? != Supplier::Other {
@@ -120,8 +124,8 @@ pub(super) async fn unready_replicas<S: Store>(
     Ok(None)
 }
 
-/// Counts the Ready pods whose rates have missed a sample.
-fn overdue_pods<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -> usize {
+/// Counts the Ready pods whose rates have missed a sample, or that are among the `missing` ones.
+fn overdue_pods<Scope>(selected: &Selected<'_, Scope>, missing: Replicas, context: &ProbeContext) -> usize {
     let (Some(newest), Some(interval), false) = (selected.age(), selected.interval, selected.leaf.lingers) else {
         return 0;
     };
@@ -131,7 +135,8 @@ fn overdue_pods<Scope>(selected: &Selected<'_, Scope>, context: &ProbeContext) -
         if is_overdue { &mut overdue } else { &mut on_time }.insert(&series.pod);
     }
     let others = (context.workload.ready.get() as usize).saturating_sub(on_time.len());
-    overdue.difference(&on_time).count().min(others)
+    let overdue = overdue.difference(&on_time).count();
+    overdue.max(missing.get() as usize).min(others)
 }
 
 /// Returns for how long a selector shows that a pod was unready.

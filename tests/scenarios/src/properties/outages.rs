@@ -359,6 +359,11 @@ fn pushed(supplier: Supplier, scrape: i64, range: Option<i64>, window: i64) -> S
 #[case::series_of_a_gauge_return_one_by_one(
     Setup { delay: seconds(72), ..pushed(Supplier::Exporters(3), 60, None, 60) }, &[(AllSamplesStop, 192, 2)], 6
 )]
+#[case::late_rates_show_two_losses(
+    Setup { delay: seconds(243), is_pushed: false, is_staggered: false, ..pushed(Supplier::Pods, 15, Some(300), 60) },
+    &[(Unscraped(8), 232, 13), (Unready(2), 138, 3)],
+    10
+)]
 fn r2_lost_samples_keep_the_replicas(#[case] setup: Setup, #[case] losses: &[(Loss, i32, i32)], #[case] needed: u32) {
     keeps_replicas(&setup, losses, needed).unwrap();
 }

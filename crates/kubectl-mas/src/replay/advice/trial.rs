@@ -176,7 +176,7 @@ impl<'a> Data<'a> {
         let suitable: Vec<&Metric> = metrics.filter(|it| it.is_total_load()).collect();
         if suitable.is_empty() {
             return Ok(WithForecast::Impossible(
-                "no metric is a total load, such as a request rate or CPU",
+                "no metric is a total load, such as a request rate or CPU, without prometheus.series",
             ));
         }
         let seconds = self.timeline.ready_after.as_secs().min(MAX_READY_AFTER_SECONDS.into());

@@ -22,17 +22,21 @@ pub(crate) struct AllBudgets {
 
 impl AllBudgets {
     pub(crate) fn from_manifests(manifests: &[Manifest]) -> Self {
-        let mut by_namespace = HashMap::<String, Vec<Selecting>>::new();
-        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
-            let namespace = budget.identity()[0].to_owned();
-            by_namespace
-                .entry(namespace)
-                .or_default()
-                .extend(with_selector(budget.object.clone()));
-        }
-        Self {
-            by_namespace,
+        let mut all = Self {
+            by_namespace: HashMap::new(),
             doubt: Some("only the PodDisruptionBudgets in the files were read"),
+        };
+        for budget in manifests.iter().filter(|it| it.kind() == BUDGET) {
+            all.add(budget.identity()[0].to_owned(), budget.object.clone());
+        }
+        all
+    }
+
+    /// Adds a budget, unless it has no selector and so selects no pod.
+    fn add(&mut self, namespace: String, budget: Value) {
+        if let Ok(selector) = serde_json::from_value::<LabelSelector>(budget["spec"]["selector"].clone()) {
+            let selecting = (budget, Selector::try_from(selector).ok());
+            self.by_namespace.entry(namespace).or_default().push(selecting);
         }
     }
 
@@ -48,10 +52,7 @@ impl AllBudgets {
         };
         self.doubt = None;
         for (namespace, budget) in budgets {
-            self.by_namespace
-                .entry(namespace)
-                .or_default()
-                .extend(with_selector(budget));
+            self.add(namespace, budget);
         }
     }
 
@@ -98,12 +99,6 @@ impl Budgets {
         let budget = self.selecting.iter().find(blocks)?;
         Some(budget["metadata"]["name"].as_str().unwrap_or_default())
     }
-}
-
-/// Parses a budget's selector. Returns `None` without one, because the budget then selects no pod.
-fn with_selector(budget: Value) -> Option<Selecting> {
-    let selector: LabelSelector = serde_json::from_value(budget["spec"]["selector"].clone()).ok()?;
-    Some((budget, Selector::try_from(selector).ok()))
 }
 
 /// Converts a number or a percentage to pods. Kubernetes rounds up.

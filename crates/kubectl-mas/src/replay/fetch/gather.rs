@@ -317,11 +317,8 @@ impl<'a> Gatherer<'a> {
             (query, _) = self.queries(autoscaler).metric_query(metric)?;
             totals = self.fetch(&about, &query).await?;
         }
-        // A query with `series` gives a total as it is written.
-        if metric.query.as_ref().and_then(PlannedQuery::pick).is_none() {
-            self.total_queries
-                .insert(metric.name().to_owned(), TotalQuery { query, unit: 1.0 });
-        }
+        self.total_queries
+            .insert(metric.name().to_owned(), TotalQuery { query, unit: 1.0 });
         if is_of_pods {
             return Ok(self.per_pod_load(metric, totals, spans));
         }

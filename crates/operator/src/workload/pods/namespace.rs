@@ -33,7 +33,7 @@ const BATCH_WINDOW: Duration = Duration::from_secs(2);
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The pod watches for one set of label names in a namespace, and the selectors that use these labels.
-pub(super) struct Namespace {
+pub(super) struct WatchGroup {
     name: String,
     client: Client,
     end: CancellationToken,
@@ -54,7 +54,7 @@ struct State {
 /// One target's handle to the pods that match its selector.
 #[derive(Debug)]
 pub(super) struct Subscriber {
-    namespace: Arc<Namespace>,
+    group: Arc<WatchGroup>,
     /// The selector, shared by all targets that have the same text.
     subscription: Arc<PodSelector>,
 }
@@ -66,16 +66,16 @@ enum Step {
     Wait(Arc<PodWatch>),
 }
 
-impl fmt::Debug for Namespace {
+impl fmt::Debug for WatchGroup {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter
-            .debug_struct("Namespace")
+            .debug_struct("WatchGroup")
             .field("name", &self.name)
             .finish_non_exhaustive()
     }
 }
 
-impl Namespace {
+impl WatchGroup {
     /// Creates the state without a watch. Watches start on demand, and stop when `end` is cancelled.
     pub(super) fn new(name: &str, client: Client, end: CancellationToken) -> Self {
         Self {
@@ -104,7 +104,7 @@ impl Namespace {
             })
         });
         Subscriber {
-            namespace: self,
+            group: self,
             subscription,
         }
     }
@@ -191,13 +191,13 @@ impl Subscriber {
 
     /// Returns the name of the namespace.
     pub(super) fn namespace(&self) -> &str {
-        &self.namespace.name
+        &self.group.name
     }
 
     /// Returns the selector of the current watch, if it covers this target's pods.
     pub(super) fn combined_selector(&self) -> Option<Arc<str>> {
         let selectors = self
-            .namespace
+            .group
             .edit(|state| Some(state.current.as_ref()?.selectors.clone()))?;
         selectors
             .contains(&self.subscription)
@@ -208,12 +208,12 @@ impl Subscriber {
     pub(super) async fn find(&self) -> Result<Vec<CachedPod>, PodsError> {
         let deadline = Instant::now() + INITIAL_LIST_TIMEOUT;
         loop {
-            match self.namespace.next_step(&self.subscription) {
+            match self.group.next_step(&self.subscription) {
                 Step::Read(watch) => {
                     let found = watch.find(&self.subscription, deadline).await;
                     // Switch to the new watch and drop the old one now, because the next evaluation in this namespace
                     // might be an hour away.
-                    self.namespace.edit(State::promote_next);
+                    self.group.edit(State::promote_next);
                     return found;
                 }
                 Step::Wait(before) => {

@@ -11,11 +11,11 @@ use autoscaler_api::selector::parse;
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
 
-fn namespace(server: &ScriptedServer) -> Arc<Namespace> {
-    Arc::new(Namespace::new("default", server.client(), CancellationToken::new()))
+fn namespace(server: &ScriptedServer) -> Arc<WatchGroup> {
+    Arc::new(WatchGroup::new("default", server.client(), CancellationToken::new()))
 }
 
-fn subscribe(namespace: &Arc<Namespace>, selector: &str) -> Subscriber {
+fn subscribe(namespace: &Arc<WatchGroup>, selector: &str) -> Subscriber {
     namespace
         .clone()
         .subscribe(PodSelector::new(selector, parse(selector).unwrap()))
@@ -42,7 +42,7 @@ fn lists(server: &ScriptedServer) -> usize {
 }
 
 /// Returns the number of pods in the current watch's cache.
-fn cached(namespace: &Namespace) -> usize {
+fn cached(namespace: &WatchGroup) -> usize {
     namespace.edit(|state| state.current.as_ref().unwrap().size())
 }
 
