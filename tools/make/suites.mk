@@ -21,7 +21,7 @@ test-ci: ## The checks and suites that CI runs on every push
 test-all: export SERVERS := newest
 test-all: node-packages ## Every suite, as the nightly workflow runs them (needs root; more than three hours)
 	@$(if $(VERNEMQ),,trap 'echo "make test-vernemq did NOT run: set VERNEMQ to the directory of a VerneMQ release"' EXIT;) \
-	$(EACH); each doc check-other-systems test test-extended test-model test-tools test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
+	$(EACH); each doc check-other-systems test test-extended test-model test-tools test-isolation test-shared test-side-by-side test-backends test-oldest test-queues test-init test-integrations test-cluster test-elasticsearch $(if $(VERNEMQ),test-vernemq) model-check test-dockerfile release test-release
 
 ##@ Single suites
 
@@ -115,6 +115,13 @@ test-queues: binaries ## Scale real RQ, Celery, RabbitMQ and Kafka workers, and 
 	@$(call packages,mvn,maven)
 	@# Few tests at once, because workers that wait for a processor would distort the figures.
 	$(SUITE) --nocapture --test-threads 2 $(or $(FILTER),real::queues::)
+
+.PHONY: test-init
+test-init: binaries ## Let the autoscalers of kubectl mas init scale generated workloads and real programs, and measure init (needs micromamba)
+	@$(call packages,mvn,maven)
+	$(SUITE) --nocapture --test-threads 1 real::init::cost::
+	@# These tests mostly wait for rates and windows.
+	$(SUITE) --nocapture --test-threads 16 --skip ::cost:: real::init::
 
 # Runs in its own network namespace, because these controllers listen on every address.
 IN_OWN_NETWORK = $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver \

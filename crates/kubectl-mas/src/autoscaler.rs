@@ -135,6 +135,17 @@ impl Autoscaler {
         pairs.any(|(own, other)| own.kind() == other.kind() && own.amount() < other.amount())
     }
 
+    /// Returns whether it scales on the length of a queue. With `spec.queue`, such a metric only keeps the last replica.
+    pub(crate) fn follows_a_queue_length(&self) -> bool {
+        self.spec.queue.is_none() && self.metrics.iter().any(Metric::is_a_queue)
+    }
+
+    /// Returns when a `MetricAutoscaler` was created in its cluster.
+    pub(crate) fn created(&self) -> Option<Timestamp> {
+        let written = self.original["metadata"]["creationTimestamp"].as_str()?;
+        if self.kind == KIND { written.parse().ok() } else { None }
+    }
+
     /// Returns the time of the operator's last replica change, if the history in the status has one.
     pub(crate) fn last_change(&self) -> Option<Timestamp> {
         let history = History::decode(self.object["status"]["history"].as_str()?).ok()?;

@@ -72,10 +72,18 @@ async fn values(flag: &Arg, words: &[String]) -> Option<Vec<String>> {
     }
 }
 
-/// Returns the names of the autoscalers in the cluster that the command accepts.
+/// Returns the names of the autoscalers or the workloads in the cluster that the command accepts.
 async fn names(command: &Command, words: &[String]) -> Option<Vec<String>> {
     command.get_positionals().next()?;
     let cluster = cluster(words)?;
+    if command.get_name() == "init" {
+        let mut names = Vec::new();
+        for kind in ["Deployment", "StatefulSet"] {
+            let name = |it: &_| format!("{}/{}", kind.to_lowercase(), kube::ResourceExt::name_any(it));
+            names.extend(cluster.pages(("apps", "v1", kind), false, None, name).await.ok()??);
+        }
+        return Some(names);
+    }
     let is_why = command.get_name() == "why";
     let kinds = if is_why { &[KIND][..] } else { &AUTOSCALERS };
     let manifests = cluster.manifests(false, kinds, &mut Vec::new()).await.ok()?;

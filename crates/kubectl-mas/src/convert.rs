@@ -6,7 +6,7 @@ mod draft;
 mod hpa;
 mod keda;
 mod schedules;
-mod yaml;
+pub(crate) mod yaml;
 
 use std::collections::BTreeSet;
 use std::collections::HashMap;
@@ -17,6 +17,7 @@ use autoscaler_core::explain;
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::{Draft, Effect, Note, clean};
+pub(crate) use self::keda::exporter_of;
 use crate::cluster::Cluster;
 use crate::documents::{self, Document, Parser};
 use crate::manifest::{self, HPA, Manifest, SCALED_OBJECT};

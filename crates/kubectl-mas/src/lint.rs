@@ -2,6 +2,8 @@
 
 mod finding;
 mod fix;
+mod grace_period;
+mod history;
 mod inflated;
 mod membership;
 mod patches;
@@ -221,6 +223,7 @@ impl<'a> Linter<'a> {
                     }
                 }
                 let workload = self.bases.workload(manifest);
+                mistakes.extend(workload.and_then(|it| grace_period::mistake(&autoscaler, it)));
                 for metric in autoscaler.metrics.iter().chain(&autoscaler.queue_parts) {
                     let mut own = self.check_query(&autoscaler, metric).await?;
                     // Only the operator has data checks, and they do not matter for a query that the server rejects.
@@ -235,6 +238,14 @@ impl<'a> Linter<'a> {
                         workload,
                         autoscaler.policy.scale_up.tolerance,
                     ));
+                    if let Some(archive) = self.archive.filter(|_| own.is_empty()) {
+                        match history::mistake(archive, &autoscaler, metric).await {
+                            Ok(found) => own.extend(found),
+                            Err(error) => self
+                                .warnings
+                                .push(format!("cannot check {kind} {name} against the past: {error:#}")),
+                        }
+                    }
                     findings.extend(own.into_iter().filter_map(|it| it.locate_in_metric(manifest, metric)));
                 }
             }

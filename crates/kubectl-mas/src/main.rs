@@ -40,7 +40,7 @@ use crate::selection::Name;
 #[global_allocator]
 static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
 
-/// Replays, checks and converts autoscalers, and explains their status. Never changes the cluster.
+/// Writes, replays, checks and converts autoscalers, and explains their status. Never changes the cluster.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-mas", bin_name = "kubectl mas", version)]
 struct Arguments {
@@ -52,6 +52,11 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Print a first MetricAutoscaler for a workload, in dry-run mode, from its past load in Prometheus
+    #[command(after_help = "Examples:
+  kubectl mas init deployment/web > web.yaml
+  kubectl mas init sts/chat -n shop --metric open_connections --html chat.html > chat.yaml")]
+    Init(Box<replay::init::Arguments>),
     /// Show how autoscalers would have scaled on the past load in Prometheus
     #[command(after_help = "Examples:
   kubectl mas replay -A --suggest --html report.html   # a diagnosis and an action for each
@@ -126,6 +131,8 @@ fn formatted(output: Option<Output>, value: &impl Serialize, plain: impl FnOnce(
 #[derive(Debug, Default)]
 struct CommandOutput {
     output: String,
+    /// Formatted text for standard error, if standard output is a manifest.
+    report: String,
     /// Advice for standard error.
     notes: Vec<String>,
     /// Warnings for standard error. They do not affect the exit code.
@@ -147,6 +154,7 @@ async fn run_and_print() -> ExitCode {
         out.errors.push(format!("{error:#}"));
     }
     let written = io::stdout().write_all(out.output.as_bytes());
+    drop(io::stderr().write_all(out.report.as_bytes()));
     for (prefix, lines) in [("note", &out.notes), ("warning", &out.warnings), ("error", &out.errors)] {
         for line in lines {
             drop(writeln!(io::stderr(), "{prefix}: {}", text::one_line(line)));
@@ -159,6 +167,7 @@ async fn run_and_print() -> ExitCode {
 
 async fn run(Arguments { command, cluster }: Arguments, out: &mut CommandOutput) -> Result<()> {
     match command {
+        Command::Init(arguments) => replay::init::run(*arguments, &cluster, out).await?,
         Command::Replay(arguments) => replay::run(*arguments, &cluster, out).await?,
         Command::Lint(arguments) => lint::run(*arguments, &cluster, out).await?,
         Command::Convert(arguments) => convert::run(arguments, &cluster, out).await?,

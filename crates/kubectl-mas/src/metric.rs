@@ -5,7 +5,7 @@ use autoscaler_core::policy::Source;
 use autoscaler_core::queue::QueuePart;
 use autoscaler_core::{MetricPolicy, Target, TargetKind};
 use autoscaler_evaluation::spec::{CompiledMetric, QueryMetric};
-use autoscaler_promql::metric_names::{is_duration, is_queue};
+use autoscaler_promql::metric_names::{has_word, is_duration, is_queue};
 use autoscaler_promql::mistakes::{QueryMistake, QueryUse, SeriesShape};
 use autoscaler_promql::plan::Pitfall;
 use autoscaler_promql::{Leaf, PlanError, PlannedQuery};
@@ -146,9 +146,12 @@ impl Metric {
             .is_some_and(|query| query.pitfalls().contains(&Pitfall::Quantile))
     }
 
-    /// Returns whether the names of the series that the metric reads suggest a queue length.
+    /// Returns whether the names of the series that the metric reads suggest a queue length. The waiting requests of a
+    /// server, together with its running ones, are its load.
     pub(crate) fn is_a_queue(&self) -> bool {
-        self.series_names().iter().any(|name| is_queue(name))
+        let names = self.series_names();
+        let is_in_progress = |name: &String| has_word(name, &["requests", "reqs"]) && has_word(name, &["running"]);
+        names.iter().any(|name| is_queue(name)) && !names.iter().any(is_in_progress)
     }
 
     /// Finds a value that does not suit the type of the metric's target (R45).

@@ -1,7 +1,7 @@
 //! The `replay` command: shows how an autoscaler would have scaled on the past load in Prometheus.
 //!
 //! The folders run in this order, and `fleet` runs them for many autoscalers. `timeline` holds the data, and `outcome` the
-//! result.
+//! result. `init` writes a first autoscaler from the same parts.
 //!
 //! ```text
 //! fetch -> simulation -> advice -> render
@@ -11,18 +11,21 @@ mod advice;
 mod fetch;
 mod fleet;
 mod grid;
+pub(crate) mod init;
 #[cfg(test)]
 mod numbers;
 mod outcome;
 mod progress;
 mod render;
 mod simulation;
+pub(crate) mod tested_load;
 mod timeline;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use autoscaler_promql::archive::Archive;
 use jiff::{SignedDuration, Timestamp};
 
 use self::advice::diagnosis;
@@ -118,20 +121,23 @@ struct Assumptions {
     capacity: Option<u32>,
 }
 
+impl Default for Assumptions {
+    fn default() -> Self {
+        Self {
+            ready_after: None,
+            stopped_after: SignedDuration::from_secs(30),
+            capacity: None,
+        }
+    }
+}
+
 pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut CommandOutput) -> Result<()> {
     let (selection, mut broken) = (&arguments.selection, Vec::new());
     let (mut filter, period) = (
         selection.filter()?,
         period(arguments.since, arguments.until, Timestamp::now())?,
     );
-    for file in [&arguments.html, &arguments.svg].into_iter().flatten() {
-        let directory = file.parent().filter(|it| !it.as_os_str().is_empty());
-        ensure!(
-            directory.is_none_or(Path::is_dir),
-            "the directory of {} does not exist",
-            file.display()
-        );
-    }
+    ensure_directories([&arguments.html, &arguments.svg].into_iter().flatten())?;
     let manifests = selection.manifests(cluster, &mut out.warnings, &mut broken).await?;
     out.warnings.append(&mut broken);
     filter.resolve_kind(&manifests);
@@ -146,13 +152,7 @@ pub(crate) async fn run(arguments: Arguments, cluster: &Cluster, out: &mut Comma
         "found no {}{hint}",
         filter.kind.unwrap_or("autoscaler")
     );
-    let server = arguments.prometheus.open_or_discover(cluster).await?;
-    if server.is_discovered {
-        progress::say(&format!(
-            "using the Prometheus {}, through the API server",
-            server.address
-        ));
-    }
+    let server = open(&arguments.prometheus, cluster).await?;
     let replayer = Replayer {
         arguments: &arguments,
         server: &server,
@@ -225,15 +225,49 @@ impl Replayer<'_> {
             suggest,
             ..
         } = self.arguments;
-        let (grid, since) = Grid::around(self.period.0, self.period.1, &choice.policies())?;
-        let grid = grid.in_phase_with(choice.present.last_change());
-        let ranges = Ranges::new(&self.server.archive, &choice.present.namespace, grid);
-        let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
-        let (mut timeline, loads) = gatherer.gather(choice, since, *assumed, *suggest).await?;
-        timeline.long_ranges = gather::long_ranges(&self.server.archive, choice.base()).await;
-        timeline.mistake = gather::mistakes::find(&self.server.archive, choice, &loads).await;
-        Ok((timeline, loads))
+        gather(&self.server.archive, choice, hints, *assumed, *suggest, self.period).await
     }
+}
+
+async fn open(flags: &prometheus::Flags, cluster: &Cluster) -> Result<Server> {
+    let server = flags.open_or_discover(cluster).await?;
+    if server.is_discovered {
+        progress::say(&format!(
+            "using the Prometheus {}, through the API server",
+            server.address
+        ));
+    }
+    Ok(server)
+}
+
+async fn gather(
+    archive: &Archive,
+    choice: &Choice,
+    hints: &Hints,
+    assumed: Assumptions,
+    suggests: bool,
+    (start, end): (Timestamp, Timestamp),
+) -> Result<(Timeline, Vec<Loads>)> {
+    let (grid, since) = Grid::around(start, end, &choice.policies())?;
+    let grid = grid.in_phase_with(choice.present.last_change());
+    let ranges = Ranges::new(archive, &choice.present.namespace, grid);
+    let gatherer = Gatherer::new(ranges, hints, choice.workload.as_ref());
+    let (mut timeline, loads) = gatherer.gather(choice, since, assumed, suggests).await?;
+    timeline.long_ranges = gather::long_ranges(archive, choice.base()).await;
+    timeline.mistake = gather::mistakes::find(archive, choice, &loads).await;
+    Ok((timeline, loads))
+}
+
+fn ensure_directories<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> Result<()> {
+    for file in files {
+        let directory = file.parent().filter(|it| !it.as_os_str().is_empty());
+        ensure!(
+            directory.is_none_or(Path::is_dir),
+            "the directory of {} does not exist",
+            file.display()
+        );
+    }
+    Ok(())
 }
 
 fn write(file: &Path, text: &str, out: &mut CommandOutput) {

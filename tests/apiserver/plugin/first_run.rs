@@ -5,7 +5,6 @@ use std::f64::consts::TAU;
 use std::fs;
 use std::time::Duration;
 
-use acceptance::docs::marked;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use serde_json::{Value, json};
 
@@ -121,7 +120,7 @@ async fn output_of_kubectl_autoscale_is_a_first_run_unless_its_hpa_is_recorded()
 }
 
 #[tokio::test]
-async fn autoscaler_in_the_cluster_is_a_first_run_only_as_a_dry_run() {
+async fn autoscaler_in_the_cluster_is_a_first_run_as_a_dry_run_or_if_it_is_new() {
     let env = TestEnv::new("first-run").await;
     env.create_workload("Deployment", "web", 8).await;
     let prometheus = fixed_size(&env.namespace, 8).await;
@@ -154,26 +153,26 @@ async fn autoscaler_in_the_cluster_is_a_first_run_only_as_a_dry_run() {
     let row = &replay("DryRun", 1_000.0, "mas").await["autoscalers"][0];
     assert_eq!(json!([row["severity"], row["saving"]]), json!(["warning", null]));
 
-    assert_eq!(
-        replay("Active", RIGHT_TARGET, "web").await["diagnosis"]["problem"],
-        "Mismatch"
+    // The record is from before the autoscaler existed.
+    assert_first_run(
+        &replay("Active", RIGHT_TARGET, "web --set=spec.minReplicas=2").await,
+        150.0,
     );
 }
 
 #[tokio::test]
-async fn recipes_of_the_guide_find_the_counter_the_target_value_and_a_manifest() {
-    let [names, target, command] = marked("find-target").try_into().unwrap();
-    for replicas in [4, 10] {
-        let prometheus = fixed_size("default", replicas).await;
-        assert_contains(&prometheus.query(&names).await.to_string(), "http_requests_total");
-        let found = prometheus.value(&target).await.unwrap();
-        println!("{replicas} replicas: {found}");
-        assert!((found / RIGHT_TARGET - 1.0).abs() < 0.1, "{found}");
+async fn only_the_time_since_its_creation_is_compared_with_an_autoscaler() {
+    let prometheus = fixed_size("shop", 7).await;
+    // The load needed 7 replicas only around its peak, four hours ago.
+    for (minutes, is_match) in [(400, false), (255, true)] {
+        let created = jiff::Timestamp::now() - Duration::from_mins(minutes);
+        let applied = json!({"metadata": {"creationTimestamp": created}, "status": {"desiredReplicas": 7}});
+        let manifest = patched(web(RIGHT_TARGET), &applied);
+        let outcome = replayed(&prometheus, &manifest, &["--since=7h", "--until=190m"])
+            .await
+            .unwrap();
+        assert_eq!(outcome["trust"]["trusted"], is_match, "{}", outcome["conclusion"]);
     }
-    let env = TestEnv::new("first-recipe").await;
-    env.create_workload("Deployment", "web", 0).await;
-    let manifest = env.shell(&command).await;
-    assert_contains(&env.typed("create -f - -o yaml", &manifest).await.unwrap(), "DryRun");
 }
 
 #[tokio::test]
@@ -264,4 +263,43 @@ async fn suggested_patch_changes_the_right_metric_if_the_spec_sets_data_checks()
     let after = replayed(&prometheus, &manifest, &["--since=7h"]).await.unwrap();
     let [before, after] = [before, after].map(|outcome| outcome["present"]["podHours"].as_f64().unwrap());
     assert!(after < 0.9 * before, "{after} instead of {before}");
+}
+
+#[tokio::test]
+async fn sleeping_celery_workers_of_the_guide_are_healthy_and_need_no_other_queue() {
+    let mut options = PrometheusOptions::default();
+    let mut add = |series: &str, value: &dyn Fn(Duration) -> f64| {
+        let series = series.replacen('{', "{namespace='shop',", 1).replace('\'', "\"");
+        options = std::mem::take(&mut options).with_history(series, PERIOD, SCRAPE, value);
+    };
+    // One job runs in the second hour.
+    let jobs = |age: Duration| f64::from(u8::from(age.as_secs() / 3_600 == 1));
+    let worker = "{worker='celery@worker-5d8f7-bcdfg'}";
+    add("redis_key_size{key='celery'}", &|_| 0.0);
+    add("redis_key_size{key='unacked'}", &jobs);
+    add(
+        &format!("flower_worker_number_of_currently_executing_tasks{worker}"),
+        &jobs,
+    );
+    add(&format!("flower_worker_online{worker}"), &jobs);
+    add(&format!("flower_task_runtime_seconds_count{worker}"), &counter(jobs));
+    let prometheus = Prometheus::start(options).await.unwrap();
+    for text in ["queue-celery", "queue-celery-long"]
+        .into_iter()
+        .flat_map(acceptance::docs::marked)
+    {
+        let outcome = replayed(&prometheus, &serde_saphyr::from_str(&text).unwrap(), &["--since=7h"])
+            .await
+            .unwrap();
+        let conclusion = outcome["conclusion"].as_str().unwrap();
+        assert_eq!(outcome["diagnosis"]["problem"], "Healthy", "{conclusion}");
+        assert!(!conclusion.contains("spec.queue"), "{conclusion}");
+    }
+
+    let trigger = json!({"type": "redis", "metadata": {"listName": "other", "listLength": "5"}});
+    let spec = json!({"scaleTargetRef": {"name": "worker"}, "triggers": [trigger]});
+    let keda =
+        json!({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": {"name": "worker"}, "spec": spec});
+    let errors = replayed(&prometheus, &keda, &["--since=1h"]).await.unwrap_err();
+    assert_mentions(&errors, &["redis_key_size", "needs redis_exporter"]);
 }

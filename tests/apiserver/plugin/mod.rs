@@ -7,6 +7,7 @@ mod diagnoses;
 mod first_run;
 mod fleet;
 mod habits;
+pub(crate) mod init;
 mod installations;
 mod limits;
 mod lint;

@@ -12,6 +12,7 @@ use autoscaler_api::limits::{MAX_METRIC_NAME, MAX_SCHEDULES};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+pub(crate) use self::exporters::exporter_of;
 use self::exporters::kafka;
 pub(super) use self::placeholder::with_placeholders;
 use self::triggers::Converted;

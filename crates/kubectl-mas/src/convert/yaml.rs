@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::draft::Note;
 use crate::text::{one_line, yaml};
 
-pub(super) fn write(object: &Value, notes: &[Note]) -> String {
+pub(crate) fn write(object: &Value, notes: &[Note]) -> String {
     lines(object, "", notes).into_iter().map(|line| line + "\n").collect()
 }
 

@@ -50,6 +50,9 @@ pub(crate) enum Rule {
     CounterResets,
     CannotWake,
     NoMembership,
+    UntestedTarget,
+    SeveralNamespaces,
+    ShortGracePeriod,
 }
 
 impl From<MistakeKind> for Rule {
@@ -173,6 +176,7 @@ impl Mistake {
             let field = match self.rule {
                 _ if self.place == QUERY => "metadata/query",
                 Rule::MemoryUnit => "metadata/value",
+                Rule::UntestedTarget => "metadata/threshold",
                 _ => "metricType",
             };
             format!("/spec/triggers/{index}/{field}")

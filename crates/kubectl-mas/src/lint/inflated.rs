@@ -43,7 +43,8 @@ pub(super) async fn find(
     };
     // Copies do not change a mean.
     let may_count_twice = query.plan().is_ok_and(|plan| !plan.is_mean);
-    let sums_queues = written.per_pod.is_none() && query.plan().is_ok_and(QueryPlan::is_sum_of_queues);
+    let sums_queues =
+        written.per_pod.is_none() && metric.is_a_queue() && query.plan().is_ok_and(QueryPlan::is_sum_of_queues);
     for leaf in metric.leaves() {
         let up = check.scrape_targets(&leaf).await?;
         if may_count_twice && let Some(mistake) = check.copies(&leaf, &up, sums_queues).await? {

@@ -557,3 +557,28 @@ async fn workload_in_the_nearest_directory_is_the_target(
     let files: Vec<_> = found.iter().map(|it| serde_json::json!(it)["file"].take()).collect();
     assert_eq!(files, blamed);
 }
+
+#[rstest]
+#[case::default_grace("running: sum(b), jobSeconds: 90}", "", true)]
+#[case::short_jobs("running: sum(b), jobSeconds: 2.5}", "", false)]
+#[case::long_wait(
+    "running: sum(b)}, busyPods: {query: busy, maxWaitSeconds: 3600}",
+    "terminationGracePeriodSeconds: 600,",
+    true
+)]
+#[case::long_enough("running: sum(b), jobSeconds: 90}", "terminationGracePeriodSeconds: 90,", false)]
+#[tokio::test]
+async fn grace_period_of_a_queue_worker_must_cover_its_jobs(
+    #[case] jobs: &str,
+    #[case] pod: &str,
+    #[case] is_reported: bool,
+) {
+    let text = format!(
+        "apiVersion: metricautoscaler.dev/v1beta1\nkind: MetricAutoscaler\nmetadata: {{name: w}}\nspec: {{scaleTargetRef: \
+         {{apiVersion: apps/v1, kind: Deployment, name: w}}, maxReplicas: 5, queue: {{waiting: sum(a), {jobs}}}\n---\n\
+         apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: w}}\nspec: {{selector: {{}}, template: {{spec: {{{pod} \
+         containers: [{{name: w}}]}}}}}}\n"
+    );
+    let rules: Vec<Rule> = findings(&text).await.0.iter().map(|it| it.rule).collect();
+    assert_eq!(rules, Vec::from_iter(is_reported.then_some(Rule::ShortGracePeriod)));
+}

@@ -16,7 +16,7 @@ use super::advice::trial::Data;
 use super::fetch::choose::{Choice, Deployed};
 use super::simulation::forecasts::{first_step, forecasts};
 use super::simulation::need::{Need, needs, recorded_needs};
-use super::simulation::score::Score;
+use super::simulation::score::{Score, worst_hours};
 use super::simulation::simulate::Simulation;
 use super::simulation::trust::{NOISE, Trust};
 use super::timeline::{CAP, Loads, ReplicaCounts, Requests, Timeline, with_totals};
@@ -43,13 +43,16 @@ pub(super) struct Outcome {
     pub(super) diagnosis: Diagnosis,
     /// The reason why no saving is estimated.
     pub(super) no_saving: Option<String>,
-    /// Whether a metric is the length of a queue.
+    /// Whether it scales on the length of a queue, without `spec.queue`.
     #[serde(skip)]
     pub(super) follows_a_queue: bool,
     /// The overloaded minutes by the metrics that show the load, if any does.
     #[serde(skip)]
     pub(super) overloaded_minutes: Option<f64>,
     pub(super) bounds_change: Option<String>,
+    /// The middle of the hours in which the present settings lack the most pods.
+    #[serde(skip)]
+    pub(super) worst_hours: Option<Timestamp>,
     #[serde(skip)]
     pub(super) deployed: Deployed,
     pub(super) first_run: Option<FirstRun>,
@@ -169,7 +172,8 @@ impl Outcome {
             requests: timeline.requests,
             diagnosis,
             no_saving: choice.why_no_saving(),
-            follows_a_queue: choice.base().metrics.iter().any(Metric::is_a_queue),
+            follows_a_queue: choice.base().follows_a_queue_length(),
+            worst_hours: worst_hours(&present.replica_counts, &needs, timeline),
             overloaded_minutes: overloaded_minutes(own),
             bounds_change: timeline.bounds_change.clone(),
             deployed: choice.deployed,

@@ -148,8 +148,8 @@ pub(super) struct Timeline {
     pub(super) is_hpa_recorded: bool,
     /// The last change of the HPA's bounds in the scored period, as a sentence without its full stop.
     pub(super) bounds_change: Option<String>,
-    /// The step of that change, or 0.
-    pub(super) bounds_changed_at: usize,
+    /// The step of that change, or of the autoscaler's creation, or 0.
+    pub(super) unchanged_since: usize,
     /// For each utilization whose request has changed, its totals relative to the request of their time.
     pub(super) by_past_requests: Totals,
     /// For each CPU metric, its totals without the start-up of pods, if any pod started.
@@ -191,9 +191,9 @@ impl Timeline {
         self.grid.minutes(to_f64(self.counted.len()))
     }
 
-    /// Returns the scored steps in which the autoscaler had today's bounds. Only there can a replay match the record.
+    /// Returns the scored steps in which the autoscaler existed with today's bounds. Only there can a replay match the record.
     pub(super) fn comparable(&self) -> Range<usize> {
-        self.counted.start.max(self.bounds_changed_at)..self.counted.end
+        self.counted.start.max(self.unchanged_since)..self.counted.end
     }
 
     pub(super) fn recorded(&self, step: usize) -> Option<ReplicaCount> {

@@ -35,6 +35,14 @@ pub(super) fn query(kind: &str, metadata: &Value) -> Option<Result<ExporterQuery
     })
 }
 
+/// Describes the exporter that a query in the conversion of a `ScaledObject` needs.
+pub(crate) fn exporter_of(object: &Value, text: &str) -> String {
+    let triggers = object["spec"]["triggers"].as_array().into_iter().flatten();
+    let mut exported = triggers.filter_map(|it| query(it["type"].as_str()?.trim(), &it["metadata"])?.ok());
+    let found = exported.find(|it| text.contains(&it.query));
+    found.map_or_else(|| "an exporter".to_owned(), |it| it.needs)
+}
+
 fn rabbitmq(metadata: &Value) -> Result<ExporterQuery> {
     if let Some(mode) = optional(metadata, "mode").filter(|mode| mode != "QueueLength") {
         bail!("it has the mode {mode}, so write the query yourself");

@@ -13,7 +13,7 @@ use crate::text::{counted, figure};
 /// A record counts as manual if it has one change, and at most one more in each period of this many minutes.
 const MINUTES_PER_MANUAL_CHANGE: f64 = 3.0 * 24.0 * 60.0;
 /// The factor by which a target value may exceed the highest recorded load. A fixed size usually has spare pods.
-const FAR_ABOVE: f64 = 2.0;
+pub(crate) const FAR_ABOVE: f64 = 2.0;
 /// The time for which pods must be missing before the others count as having served their load.
 const SHORTEST_DIP: SignedDuration = SignedDuration::from_mins(5);
 
@@ -47,7 +47,7 @@ impl FirstRun {
         let counts = &timeline.record.as_ref()?.replica_counts;
         let resizes = to_f64(changes(counts, timeline.counted.clone()).count());
         let has_run = match choice.deployed {
-            Deployed::Yes => true,
+            Deployed::Yes => !choice.is_new(timeline.grid),
             Deployed::DryRun => false,
             Deployed::Unknown => {
                 timeline.is_hpa_recorded || resizes > 1.0 + timeline.minutes() / MINUTES_PER_MANUAL_CHANGE

@@ -1,5 +1,6 @@
 //! Replays other settings, and turns them into a suggestion that the user can apply.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
 use anyhow::Result;
@@ -241,7 +242,12 @@ impl<'a> Data<'a> {
         if variant.as_totals {
             total_load::write_queries(&mut tried, &self.timeline.total_queries);
         }
-        let settings = [&self.choice.settings, &variant.fixed, settings].concat();
+        let mut settings = [&self.choice.settings, &variant.fixed, settings].concat();
+        // A suggestion replaces what `--set` has given for the same field.
+        let mut fields = HashSet::new();
+        settings.reverse();
+        settings.retain(|it| fields.insert(it.steps().collect::<Vec<_>>().join("/")));
+        settings.reverse();
         let mut edit = patch::edit(named, &settings, &tried.object);
         let needs_time_zone = tried.spec.forecast.is_some() && tried.spec.time_zone.is_none();
         if needs_time_zone {

@@ -6,6 +6,7 @@ use std::collections::{HashMap, HashSet};
 use anyhow::{Context, Result, bail, ensure};
 use autoscaler_api::KIND;
 use autoscaler_core::Policy;
+use jiff::SignedDuration;
 use serde_json::Value;
 
 use super::budgets::{AllBudgets, Budgets};
@@ -14,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::convert::{Effect, TENANT_FIELDS};
 use crate::manifest::{Identity, Manifest};
 use crate::prometheus::Server;
+use crate::replay::grid::Grid;
 use crate::setting::Setting;
 use crate::text::split_url;
 
@@ -82,6 +84,17 @@ impl Choice {
                 .iter()
                 .any(|note| note.effect == Effect::DroppedTrigger);
             lacks_trigger.then(|| "one of its triggers cannot be replayed".to_owned())
+        })
+    }
+
+    /// Returns whether the present autoscaler has existed for less than an hour, and a quarter, of the grid.
+    pub(in crate::replay) fn is_new(&self, grid: Grid) -> bool {
+        let age = self
+            .present
+            .created()
+            .map(|at| grid.time(grid.steps).duration_since(at));
+        age.is_some_and(|age| {
+            age < SignedDuration::from_hours(1).min(grid.time(grid.steps).duration_since(grid.time(0)) / 4)
         })
     }
 

@@ -20,6 +20,7 @@ use super::queries::{Hints, Installation, Queries};
 use super::ranges::Ranges;
 use super::{queue, record};
 use crate::autoscaler::Autoscaler;
+use crate::convert;
 use crate::metric::Metric;
 use crate::replay::Assumptions;
 use crate::replay::simulation::forecasts::history_points;
@@ -101,6 +102,8 @@ impl<'a> Gatherer<'a> {
         let minutes = self.ranges.with_grid(grid.minutes_from(counted.start));
         let (is_hpa_recorded, bounds_change) = record::bounds(minutes, &self.queries(&choice.present).bounds()).await?;
         let (changed_at, bounds_change) = bounds_change.unzip();
+        // A new autoscaler has too little record of its own. It counts as a first run instead.
+        let created = choice.present.created().filter(|_| !choice.is_new(grid));
         let without_start_up = self.without_start_up(&choice.present, &loads[0]).await?;
         let Self {
             by_past_requests,
@@ -131,7 +134,9 @@ impl<'a> Gatherer<'a> {
             total_queries,
             is_hpa_recorded,
             bounds_change,
-            bounds_changed_at: changed_at.map_or(0, |at| grid.whole_steps_in(at.duration_since(grid.time(0)))),
+            unchanged_since: changed_at
+                .max(created)
+                .map_or(0, |at| grid.whole_steps_in(at.duration_since(grid.time(0)))),
             by_past_requests,
             without_start_up,
             long_ranges: Vec::new(),
@@ -231,8 +236,18 @@ impl<'a> Gatherer<'a> {
             if load.totals.iter().all(|total| total.number().is_none()) {
                 let may_be_absent =
                     metric.policy.when_missing != WhenMissing::Hold || metric.policy.when_nan != WhenNan::Hold;
+                let generated = metric
+                    .query
+                    .as_ref()
+                    .filter(|_| !autoscaler.has_own_query(metric) && !metric.is_a_schedule());
+                let of_exporter = generated.map(|query| {
+                    let needs = convert::exporter_of(&autoscaler.original, query.text());
+                    format!("Prometheus has no result for {}, which needs {needs}", query.text())
+                });
                 let why = if has(Sample::Several) {
                     "its query returns several series, but must return one"
+                } else if let Some(why) = &of_exporter {
+                    why
                 } else {
                     "its query returns no value in that period: check its names and labels, --since and --until"
                 };

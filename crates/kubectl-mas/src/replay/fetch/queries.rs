@@ -99,6 +99,13 @@ pub(crate) struct Queries<'a> {
 }
 
 impl Hints {
+    pub(crate) fn from_labels(labels: Vec<(String, String)>) -> Self {
+        Self {
+            labels,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn check<'a>(&self, metrics: impl Iterator<Item = &'a Metric>) -> Result<()> {
         let names: Vec<_> = metrics.map(Metric::name).collect();
         for (name, _) in &self.queries {
@@ -122,7 +129,7 @@ impl Hints {
             .find_map(|(name, amount)| (name == resource).then_some(*amount))
     }
 
-    fn matchers(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn matchers(&self) -> impl Iterator<Item = String> {
         self.labels.iter().map(|(name, value)| equal(name, value))
     }
 
@@ -366,7 +373,7 @@ pub(crate) fn usage_metric(resource: &str) -> Result<&'static str> {
 }
 
 /// Returns a regular expression for the names that a workload's controller gives its pods.
-fn pod_names(kind: &str, name: &str) -> String {
+pub(crate) fn pod_names(kind: &str, name: &str) -> String {
     let whole = escaped(name);
     match kind {
         "StatefulSet" => format!("{whole}-[0-9]+"),
@@ -380,7 +387,7 @@ fn pod_names(kind: &str, name: &str) -> String {
     }
 }
 
-fn equal(label: &str, value: &str) -> String {
+pub(crate) fn equal(label: &str, value: &str) -> String {
     format!("{label}={}", json!(value))
 }
 
@@ -408,7 +415,7 @@ fn request(text: &str) -> Result<(String, f64)> {
     ))
 }
 
-fn label(text: &str) -> Result<(String, String)> {
+pub(crate) fn label(text: &str) -> Result<(String, String)> {
     let (name, value) = pair(text)?;
     let is_label = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     ensure!(

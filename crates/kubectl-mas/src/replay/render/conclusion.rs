@@ -99,7 +99,7 @@ fn doubt(outcome: &Outcome) -> String {
     why.map_or_else(String::new, |why| format!(", but that is no prediction, because {why}"))
 }
 
-fn with_initial(text: &str, change: fn(&str) -> String) -> String {
+pub(crate) fn with_initial(text: &str, change: fn(&str) -> String) -> String {
     let (initial, rest) = text.split_at_checked(1).unwrap_or(("", text));
     change(initial) + rest
 }

@@ -45,7 +45,7 @@ pub(crate) fn body<'a>(
             Block::Conclusion(text) => format!("<p class=conclusion>{}</p>\n", escaped(text)),
             Block::Plot => figure(timeline.counted.clone(), LEGEND)?,
             Block::CloseUp(moment) => match plot::close_up(timeline, *moment) {
-                Some(steps) => figure(steps, "The hours around the largest shortage.")?,
+                Some(steps) => figure(steps, "The hours in which the replay lacks the most pods.")?,
                 None => String::new(),
             },
             Block::Heading(text) => element("h2", text),

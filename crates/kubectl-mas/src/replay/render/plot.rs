@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use anyhow::Result;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use plotters::coord::Shift;
 use plotters::coord::combinators::WithKeyPoints;
 use plotters::coord::types::{RangedCoordf64, RangedCoordi64};
@@ -15,6 +15,7 @@ use plotters::prelude::{
 
 use crate::replay::grid::Grid;
 use crate::replay::outcome::Outcome;
+use crate::replay::simulation::score::CLOSE_UP;
 use crate::replay::timeline::{ReplicaCounts, Timeline, to_f64};
 
 /// The size of the wide plot, in pixels.
@@ -56,9 +57,6 @@ const DAY: i64 = 86_400;
 
 type Line<'a> = (&'static str, RGBColor, u32, &'a ReplicaCounts);
 
-/// The time that a close-up shows on each side of its moment.
-const CLOSE_UP: SignedDuration = SignedDuration::from_mins(90);
-
 /// The lowest, the mean and the highest value of the steps between two times, in seconds.
 #[derive(Clone, Copy)]
 struct Stair {
@@ -70,7 +68,7 @@ type Chart<'a, 'b> = ChartContext<'a, SVGBackend<'b>, Cartesian2d<WithKeyPoints<
 
 /// Returns the steps around a moment, or `None` if the whole plot is not much longer than they are.
 pub(crate) fn close_up(timeline: &Timeline, moment: Timestamp) -> Option<Range<usize>> {
-    let (Range { start, end }, half) = (timeline.counted.clone(), timeline.grid.steps_in(CLOSE_UP));
+    let (Range { start, end }, half) = (timeline.counted.clone(), timeline.grid.steps_in(CLOSE_UP / 2));
     let middle = timeline.grid.step_at(moment).filter(|_| end - start > 4 * half)?;
     let middle = middle.clamp(start + half, end - half);
     Some(middle - half..middle + half)

@@ -87,7 +87,7 @@ pub(crate) fn details(outcome: &Outcome) -> Vec<Block> {
         table(runs.into_iter().filter_map(|(title, run)| Some((title.to_owned(), run?.score))).collect()),
     ]);
     blocks.extend(worst_moment(&outcome.present.score));
-    blocks.extend(outcome.present.score.most_short_at.map(Block::CloseUp));
+    blocks.extend(outcome.worst_hours.map(Block::CloseUp));
     if let Some(search) = &outcome.search {
         blocks.extend(search_blocks(search, outcome));
         blocks.extend(forecast_blocks(search, outcome));
@@ -104,11 +104,13 @@ pub(crate) fn details(outcome: &Outcome) -> Vec<Block> {
 
 fn trust_text(outcome: &Outcome) -> String {
     if outcome.has_never_run() {
-        let text = if outcome.deployed == Deployed::DryRun {
-            "The autoscaler is a dry run, so the recorded replicas show the workload without it."
-        } else {
-            "The autoscaler counts as new, because its manifest has no status, and the recorded replicas changed rarely \
-             or never. If it does run, replay it by its name, without -f."
+        let text = match outcome.deployed {
+            Deployed::DryRun => "The autoscaler is a dry run, so the recorded replicas show the workload without it.",
+            Deployed::Yes => "The autoscaler is new, so the recorded replicas show the workload without it.",
+            Deployed::Unknown => {
+                "The autoscaler counts as new, because its manifest has no status, and the recorded replicas changed \
+                 rarely or never. If it does run, replay it by its name, without -f."
+            }
         };
         return text.to_owned();
     }
@@ -294,6 +296,15 @@ fn risks(suggestion: &Suggestion, outcome: &Outcome) -> Vec<String> {
 }
 
 fn table(scores: Vec<(String, Score)>) -> Block {
+    Block::Table(rows(scores))
+}
+
+/// Returns the table of the scores up to the number of changes.
+pub(crate) fn brief_table(scores: Vec<(String, Score)>) -> Block {
+    Block::Table(rows(scores).into_iter().take(6).collect())
+}
+
+fn rows(scores: Vec<(String, Score)>) -> Vec<Vec<String>> {
     let days = scores[0].1.minutes / DAY_IN_MINUTES;
     let (days, unit) = if days < 1.0 { (1.0, "") } else { (days, " a day") };
     let row = |title: &str, cell: &dyn Fn(&Score) -> f64| {
@@ -318,5 +329,5 @@ fn table(scores: Vec<(String, Score)>) -> Block {
         .into_iter()
         .chain(scores.into_iter().map(|(title, _)| title))
         .collect();
-    Block::Table([head].into_iter().chain(rows).collect())
+    [head].into_iter().chain(rows).collect()
 }

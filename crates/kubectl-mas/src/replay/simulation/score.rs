@@ -13,6 +13,9 @@ use crate::replay::timeline::{ReplicaCount, Timeline, changes, to_f64};
 /// The time within which a change in the opposite direction counts as a flap.
 const FLAP: SignedDuration = SignedDuration::from_mins(10);
 
+/// The length of a close-up.
+pub(crate) const CLOSE_UP: SignedDuration = SignedDuration::from_hours(3);
+
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Score {
@@ -105,6 +108,33 @@ impl Score {
     pub(crate) fn saving(&self, other: &Self) -> f64 {
         100.0 * (other.pod_hours - self.pod_hours) / other.pod_hours.max(f64::MIN_POSITIVE)
     }
+}
+
+/// Returns the middle of the [`CLOSE_UP`] with the most missing pod-minutes. A shortage in the first minutes does not
+/// count, because it comes from the count at which the replay starts.
+pub(crate) fn worst_hours(
+    counts: &[Option<ReplicaCount>],
+    needs: &[Option<Need>],
+    timeline: &Timeline,
+) -> Option<Timestamp> {
+    let (grid, counted) = (timeline.grid, timeline.counted.clone());
+    let lack = |step: usize| {
+        needs[step]
+            .zip(counts[step])
+            .map_or(0, |(need, count)| need.replicas.saturating_sub(count.ready))
+    };
+    let short = counted.clone().skip(grid.steps_in(FLAP)).filter(|step| lack(*step) > 0);
+    let short: Vec<usize> = short.collect();
+    let (mut first, mut sum, mut worst) = (0, 0_u64, None);
+    for step in &short {
+        sum += u64::from(lack(*step));
+        while step - short[first] >= grid.steps_in(CLOSE_UP) {
+            sum -= u64::from(lack(short[first]));
+            first += 1;
+        }
+        worst = worst.max(Some((sum, short[first].midpoint(*step))));
+    }
+    Some(grid.time(worst?.1))
 }
 
 fn changes_and_flaps(replica_counts: &[Option<ReplicaCount>], grid: Grid, steps: Range<usize>) -> (u32, u32) {

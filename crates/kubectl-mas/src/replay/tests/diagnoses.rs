@@ -279,3 +279,37 @@ fn overload_of_a_row_counts_only_metrics_that_show_the_load(
     let outcome = Outcome::new(&case.choice, &case.timeline, &[loads], false).unwrap();
     assert_eq!(outcome.overloaded_minutes, expected);
 }
+
+#[test]
+fn close_up_shows_the_hours_with_the_most_missing_pods_and_not_the_deepest_moment() {
+    let parts = [
+        (1, 10),
+        (3, 300),
+        (DAY / 2, 10),
+        (1, 200),
+        (DAY / 2, 10),
+        (120, 130),
+        (DAY / 2, 10),
+    ];
+    let case = case(&json!({}), &parts);
+    let step = case.timeline.grid.step_at(case.outcome(false).worst_hours.unwrap());
+    assert!((DAY + 55..DAY + 75).contains(&(step.unwrap() / 4)));
+}
+
+#[test]
+fn suggestion_replaces_the_value_of_the_set_flag() {
+    let outcome = Case::new(&json!({"minReplicas": 9}), &["spec.minReplicas=8"], &[(30, 15)]).outcome(false);
+    assert_eq!(outcome.diagnosis.changes, ["minReplicas 9 → 2"]);
+}
+
+#[test]
+fn running_and_waiting_requests_of_a_model_server_are_a_load_with_a_saving() {
+    let mut spec = metric(
+        "sum(vllm:num_requests_running) + sum(vllm:num_requests_waiting)",
+        "averageValue",
+    );
+    spec["minReplicas"] = json!(8);
+    let outcome = case(&spec, &[(30, 15)]).outcome(false);
+    assert_eq!(outcome.diagnosis.problem, Problem::MinimumTooHigh);
+    assert!(!conclusion(&outcome).contains("spec.queue"));
+}

@@ -74,7 +74,7 @@ fn minutes_beyond(data: Data<'_>, needs: &[Option<Need>]) -> f64 {
     let max = data.choice.base().policy.bounds.max().get();
     let is_beyond = |step: &usize| {
         let is_reached =
-            *step < data.timeline.bounds_changed_at || data.real_counts()[*step].is_none_or(|it| it.replicas >= max);
+            *step < data.timeline.unchanged_since || data.real_counts()[*step].is_none_or(|it| it.replicas >= max);
         is_reached && needs[*step].is_some_and(|need| need.replicas > max)
     };
     data.timeline

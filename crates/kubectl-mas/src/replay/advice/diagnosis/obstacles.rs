@@ -1,9 +1,9 @@
 //! Finds in the objects and in the record why an autoscaler does not scale, or is not meant to. A replay assumes that it
 //! does, so these diagnoses come first, and have no patch.
 
-use autoscaler_api::Mode;
 use autoscaler_api::conditions::reason;
-use autoscaler_core::{Quantity, Replicas, SelectPolicy, TargetKind};
+use autoscaler_api::{KIND, Mode};
+use autoscaler_core::{Quantity, Replicas, SelectPolicy, TargetKind, WhenMissing};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
@@ -100,7 +100,11 @@ pub(in crate::replay) fn query_without_series(data: Data<'_>, metric: &Metric) -
         return None;
     }
     let counted = &data.timeline.counted;
-    let has_default = metric.has_default();
+    let present = &data.choice.present;
+    // Beside a queue, a metric only keeps the last replica, so 0 is its usual value.
+    let has_default = metric.has_default() && present.spec.queue.is_none();
+    let may_sleep = present.kind == KIND && present.policy.bounds.sleeps_after().is_some();
+    let is_idle_without_series = may_sleep && metric.policy.when_missing == WhenMissing::Zero;
     let is_absent = |total: &Sample| *total == Sample::Missing || has_default && total.number() == Some(Quantity::ZERO);
     let when = match data.present_loads[metric.name()]
         .totals
@@ -108,7 +112,7 @@ pub(in crate::replay) fn query_without_series(data: Data<'_>, metric: &Metric) -
         .rposition(|total| !is_absent(total))
     {
         None => NEVER.to_owned(),
-        Some(last) if last < counted.start.midpoint(counted.end) => {
+        Some(last) if last < counted.start.midpoint(counted.end) && !is_idle_without_series => {
             format!("has had no series since {} UTC", clock(data.timeline.grid.time(last)))
         }
         Some(_) => return None,

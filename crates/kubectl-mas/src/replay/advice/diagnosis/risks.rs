@@ -133,7 +133,7 @@ fn repeated_rise(data: Data<'_>, late_steps: &[usize]) -> Option<String> {
 }
 
 fn flapping(data: Data<'_>) -> Option<Diagnosis> {
-    let is_queue = data.choice.base().metrics.iter().any(Metric::is_a_queue);
+    let is_queue = data.choice.base().follows_a_queue_length();
     // Only the record shows how a metric reacted to the replicas.
     let counts = if data.choice.why_no_saving().is_some() {
         data.real_counts()
