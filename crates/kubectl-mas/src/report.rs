@@ -74,6 +74,12 @@ struct Problem {
 impl Report {
     pub(crate) fn new(object: &DynamicObject, now: Timestamp) -> Self {
         let mut status = autoscaler_api::Spec::parse(object).status.unwrap_or_default();
+        // The summary has a length limit, and the condition `Ready` then keeps the whole text.
+        if let Some(start) = status.summary.as_ref().and_then(|summary| summary.strip_suffix('…'))
+            && let Some(whole) = status.conditions.iter().find(|it| it.message.starts_with(start))
+        {
+            status.summary = Some(whole.message.clone());
+        }
         let mut problems = problems(&status, now);
         if status.evaluated_generation() != object.metadata.generation {
             let message = "no operator has evaluated the current spec".to_owned();
@@ -141,7 +147,8 @@ impl Report {
         let repeats_a_problem = summary.is_blocked && self.problems.iter().any(|it| it.message == summary.outcome);
         let explanation = (!repeats_a_problem).then(|| summary.explanation());
         let mut lines: Vec<String> = Vec::new();
-        let is_printed = |lines: &[String], text: &str| lines.iter().any(|line| line.contains(text));
+        let is_printed =
+            |lines: &[String], text: &str| lines.iter().any(|line| line.contains(text.trim_end_matches('…')));
         for Problem { reason, message, .. } in &self.problems {
             // The summary can be the same message, with the replica count before it.
             let whole = explanation
@@ -370,6 +377,18 @@ mod tests {
             Report::new(&object, now).why(),
             format!("ScaleDownBlockedByMetric: {summary}\n")
         );
+    }
+
+    #[test]
+    fn why_command_prints_whole_sentences_in_place_of_a_clipped_summary() {
+        let (now, whole) = (
+            Timestamp::UNIX_EPOCH,
+            "holding at 3: aggregate them; for copies, use max",
+        );
+        let ready = json!({"type": "Ready", "status": "True", "reason": "ValidMetricFound", "message": whole, "lastTransitionTime": now});
+        let status = json!({"conditions": [ready], "summary": "holding at 3: aggregate them; for cop…"});
+        let object = serde_json::from_value(json!({"metadata": {"name": "web"}, "status": status})).unwrap();
+        assert_eq!(Report::new(&object, now).why(), format!("{whole}\n"));
     }
 
     #[test]
