@@ -129,6 +129,8 @@ spec:
         run: job-worker
         example: long-jobs
     spec:
+      # Longer than the longest job, so that a real worker can finish it in a deploy.
+      terminationGracePeriodSeconds: 3600
       containers:
       - name: worker
         image: python:3.15-alpine
