@@ -106,6 +106,10 @@ pub(crate) async fn right_autoscaler(env: &TestEnv, workload: &Workload) -> Prin
 #[case::model_server(workloads::MODEL_SERVER)]
 #[case::behind_ingress(workloads::BEHIND_INGRESS)]
 #[case::without_metrics(workloads::WITHOUT_METRICS)]
+#[case::spring(workloads::SPRING)]
+#[case::in_mesh(workloads::IN_MESH)]
+#[case::behind_traefik(workloads::BEHIND_TRAEFIK)]
+#[case::game_server(workloads::GAME_SERVER)]
 #[tokio::test]
 async fn autoscaler_reads_the_load_and_has_a_tested_target_value(#[case] workload: Workload) {
     right_autoscaler(&TestEnv::new("init").await, &workload).await;
@@ -284,4 +288,34 @@ async fn commands_of_the_readme_lead_from_a_deployment_to_an_active_autoscaler()
         env.typed("get mas web -o jsonpath={.spec.mode}", "").await.unwrap(),
         "Active"
     );
+}
+
+#[tokio::test]
+async fn constant_of_each_pod_is_no_load_although_an_autoscaler_makes_its_sum_follow_one() {
+    let env = TestEnv::new("init-constant").await;
+    deploy(&env, "StatefulSet", 2).await;
+    let mut options = PrometheusOptions::default();
+    for ordinal in 0..6_u32 {
+        // Pods are added one after another, and removed again.
+        let away = Duration::from_mins(40) * ordinal.saturating_sub(1);
+        let period = (workloads::PERIOD.saturating_sub(away), away);
+        for (name, rate) in [
+            ("container_cpu_usage_seconds_total", 0.3),
+            ("http_requests_total", 0.2),
+            ("connections", 0.0),
+        ] {
+            let series = workloads::series_of(
+                &format!("{name}{{OWN,container='main'}}"),
+                &env.namespace,
+                &format!("web-{ordinal}"),
+            );
+            options = options.with_history_until(series, period, Duration::from_secs(30), |age| {
+                10.0 + rate * age.as_secs_f64()
+            });
+        }
+    }
+    let prometheus = Prometheus::start(options).await.unwrap();
+    let printed = init(&env, &prometheus, "sts/web").await;
+    assert_eq!(printed.spec["metrics"][0]["resource"]["name"], "cpu");
+    assert_contains(&printed.report, "is constant in each pod");
 }

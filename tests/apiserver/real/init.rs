@@ -104,6 +104,10 @@ async fn follow_rise_and_fall(env: &TestEnv, kind: &str, printed: &Printed, load
 #[case::model_server(workloads::MODEL_SERVER)]
 #[case::behind_ingress(workloads::BEHIND_INGRESS)]
 #[case::without_metrics(workloads::WITHOUT_METRICS)]
+#[case::spring(workloads::SPRING)]
+#[case::in_mesh(workloads::IN_MESH)]
+#[case::behind_traefik(workloads::BEHIND_TRAEFIK)]
+#[case::game_server(workloads::GAME_SERVER)]
 #[tokio::test]
 #[ignore = "takes ten minutes: make test-init"]
 async fn autoscaler_of_a_generated_workload_follows_a_rise_and_a_fall(#[case] workload: Workload) {

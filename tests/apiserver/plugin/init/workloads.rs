@@ -148,6 +148,100 @@ pub(crate) const BEHIND_INGRESS: Workload = Workload {
     ..WITHOUT_METRICS
 };
 
+/// Spring Boot, with a database and a client of another service.
+pub(crate) const SPRING: Workload = Workload {
+    series: &[
+        (
+            "http_server_requests_seconds_count{OWN,uri='/orders/{id}',status='200'}",
+            Counter(1.0),
+        ),
+        (
+            "http_server_requests_seconds_count{OWN,uri='/actuator/health/**',status='200'}",
+            Steady(10.0),
+        ),
+        (
+            "http_server_requests_seconds_count{OWN,uri='/actuator/prometheus',status='200'}",
+            Steady(10.0),
+        ),
+        (
+            "http_server_requests_seconds_max{OWN,uri='/orders/{id}'}",
+            Gauge(0.01, 0.001),
+        ),
+        ("http_client_requests_seconds_count{OWN,uri='/stock'}", Counter(2.0)),
+        ("spring_data_repository_invocations_seconds_count{OWN}", Counter(3.0)),
+        ("spring_security_http_secured_requests_seconds_count{OWN}", Counter(0.6)),
+        ("hikaricp_connections_usage_seconds_count{OWN}", Counter(3.0)),
+        ("logback_events_total{OWN,level='info'}", Counter(4.0)),
+        ("tomcat_threads_busy_threads{OWN}", Gauge(1.0, 0.05)),
+        ("jvm_gc_pause_seconds_count{OWN}", Counter(0.001)),
+    ],
+    peak_cores: 0.55,
+    right: Some(("http_server_requests_seconds_count", 1.0)),
+    right_load: 180.0,
+    ..WITHOUT_METRICS
+};
+
+/// Only its Istio sidecar has metrics, and its clients' sidecars report the same requests.
+pub(crate) const IN_MESH: Workload = Workload {
+    scrape_seconds: 15,
+    series: &[
+        (
+            "istio_requests_total{OWN,reporter='destination',destination_service_namespace='NS',destination_service_name='web'}",
+            Counter(1.0),
+        ),
+        (
+            "istio_requests_total{OWN,reporter='source',destination_service_namespace='NS',destination_service_name='stock'}",
+            Counter(2.5),
+        ),
+        ("istio_request_bytes_count{OWN,reporter='destination'}", Counter(1.0)),
+        ("istio_tcp_sent_bytes_total{OWN,reporter='source'}", Counter(800.0)),
+        ("envoy_server_uptime{OWN}", Steady(1.0)),
+    ],
+    proxy: &[(
+        "istio_requests_total{namespace='edge',reporter='source',destination_service_namespace='NS',destination_service_name='web'}",
+        Counter(1.0),
+    )],
+    right: Some(("istio_requests_total", 1.0)),
+    ..WITHOUT_METRICS
+};
+
+pub(crate) const BEHIND_TRAEFIK: Workload = Workload {
+    series: &[
+        ("app_heartbeats_total{OWN}", Steady(1.0)),
+        ("cron_runs_total{OWN}", Unrelated(1.0)),
+    ],
+    proxy: &[
+        (
+            "traefik_service_requests_total{namespace='edge',service='traefik',exported_service='NS-web-80@kubernetes',code='200'}",
+            Counter(1.0),
+        ),
+        (
+            "traefik_service_requests_total{namespace='edge',service='traefik',exported_service='NS-web-api-80@kubernetes',code='200'}",
+            Counter(2.0),
+        ),
+        (
+            "traefik_service_requests_bytes_total{namespace='edge',service='traefik',exported_service='NS-web-80@kubernetes'}",
+            Counter(300.0),
+        ),
+    ],
+    right: Some(("traefik_service_requests_total", 1.0)),
+    ..WITHOUT_METRICS
+};
+
+/// A StatefulSet whose load is a gauge with an unusual name, and which two jobs scrape.
+pub(crate) const GAME_SERVER: Workload = Workload {
+    kind: "StatefulSet",
+    series: &[
+        ("arena_players{OWN,job='pods'}", Gauge(0.0, 2.0)),
+        ("arena_players{OWN,job='service'}", Gauge(0.0, 2.0)),
+        ("arena_ticks_total{OWN,job='pods'}", Steady(60.0)),
+        ("arena_open_files{OWN,job='pods'}", Gauge(900.0, 0.5)),
+        ("http_requests_total{OWN,job='pods',path='/status'}", Steady(0.5)),
+    ],
+    right: Some(("arena_players", 2.0)),
+    ..WITHOUT_METRICS
+};
+
 /// Fills in the placeholders of a series.
 pub(crate) fn series_of(text: &str, namespace: &str, pod: &str) -> String {
     let text = text.replace("OWN", "namespace='NS',pod='POD'").replace('\'', "\"");

@@ -7,10 +7,16 @@ use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 use std::fs;
 use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
+use autoscaler_testkit::binaries::{Program, Versions};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::http::{answer, pooled_client};
+use autoscaler_testkit::packages::{cached, java_home, run};
+use autoscaler_testkit::ports::free_address;
+use autoscaler_testkit::process::{Process, ProcessSpec};
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::wait::{DEADLINE, eventually};
 use futures::future::join_all;
@@ -20,6 +26,7 @@ use rstest::rstest;
 use super::{Scraped, TICK, follow_rise_and_fall, run_pods};
 use crate::plugin::init::workloads::series_of;
 use crate::plugin::init::{deploy, init};
+use crate::shared::repository;
 use crate::test_env::TestEnv;
 
 /// The time in which the load rises from 20 to `PEAK` requests per second, and falls again.
@@ -29,6 +36,10 @@ const PEAK: f64 = 100.0;
 #[derive(Debug, Clone, Copy)]
 enum Server {
     Prometheus,
+    /// Its HTTP gateway turns each request into a gRPC call.
+    Etcd,
+    /// `Shop.java`, with Micrometer's Prometheus registry.
+    Jvm,
 }
 
 struct Pod {
@@ -40,10 +51,46 @@ struct Pod {
 
 impl Server {
     async fn start(self, env: &TestEnv, client: &Client, pod: &str) -> Pod {
+        let log = env.directory.join(format!("{pod}.log"));
+        let spawn = |address, spec: &ProcessSpec| -> (_, _, Box<dyn Any>) {
+            let process = Process::spawn(spec).unwrap();
+            (address, process.pid(), Box::new(process))
+        };
         let (address, pid, process): (_, _, Box<dyn Any>) = match self {
             Self::Prometheus => {
                 let server = Prometheus::start(PrometheusOptions::default()).await.unwrap();
                 (server.address(), server.server.pid(), Box::new(server))
+            }
+            Self::Etcd => {
+                let (address, peer) = (free_address(), free_address());
+                let program = Versions::default().locate(Program::Etcd).unwrap();
+                spawn(
+                    address,
+                    &ProcessSpec::new(pod, program, log).args([
+                        format!("--data-dir={}", env.directory.join(pod).display()),
+                        format!("--listen-client-urls=http://{address}"),
+                        format!("--advertise-client-urls=http://{address}"),
+                        format!("--listen-peer-urls=http://{peer}"),
+                        format!("--initial-advertise-peer-urls=http://{peer}"),
+                        format!("--initial-cluster=default=http://{peer}"),
+                        "--unsafe-no-fsync".to_owned(),
+                    ]),
+                )
+            }
+            Self::Jvm => {
+                let (java, jars) = tokio::task::spawn_blocking(java_and_jars).await.unwrap();
+                let (address, source) = (free_address(), repository().join("tests/apiserver/real/init/Shop.java"));
+                spawn(
+                    address,
+                    &ProcessSpec::new(pod, java, log).args([
+                        "-Xmx96m".to_owned(),
+                        "-XX:+UseSerialGC".to_owned(),
+                        "-XX:TieredStopAtLevel=1".to_owned(),
+                        format!("--class-path={}/*", jars.display()),
+                        source.display().to_string(),
+                        address.port().to_string(),
+                    ]),
+                )
             }
         };
         eventually("the pod serves", DEADLINE, || answer(self.request(client, address))).await;
@@ -57,11 +104,27 @@ impl Server {
 
     fn request(self, client: &Client, address: SocketAddr) -> RequestBuilder {
         match self {
+            Self::Etcd => client
+                .post(format!("http://{address}/v3/kv/put"))
+                .body(r#"{"key": "a2V5", "value": "a2V5"}"#),
+            Self::Jvm => client.get(format!("http://{address}/price")),
             Self::Prometheus => client.get(format!(
                 "http://{address}/api/v1/query?query=sum_over_time(vector(1)[5m:1s])"
             )),
         }
     }
+}
+
+/// Returns the program `java` and the directory with Micrometer, and downloads them on first use.
+fn java_and_jars() -> (PathBuf, PathBuf) {
+    let jars = cached("micrometer-1.18.1", |root| {
+        let output = format!("-DoutputDirectory={}", root.display());
+        let pom = repository().join("tests/apiserver/real/init/pom.xml");
+        run(Command::new("mvn")
+            .args(["--quiet", "dependency:copy-dependencies", &output, "--file"])
+            .arg(pom))
+    });
+    (java_home().unwrap().join("bin/java"), jars.unwrap())
 }
 
 /// Returns the CPU seconds of a process. Linux counts them in hundredths.
@@ -78,7 +141,9 @@ fn cpu_seconds(pid: u32) -> f64 {
 #[rstest]
 #[tokio::test]
 #[ignore = "takes a quarter of an hour: make test-init"]
-async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(#[values(Server::Prometheus)] server: Server) {
+async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(
+    #[values(Server::Prometheus, Server::Etcd, Server::Jvm)] server: Server,
+) {
     let options = PrometheusOptions::default().with_scrape_interval(Duration::from_secs(3));
     let env = TestEnv::with_prometheus(&format!("init-{server:?}").to_lowercase(), options).await;
     deploy(&env, "Deployment", 2).await;

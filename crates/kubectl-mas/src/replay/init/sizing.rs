@@ -72,7 +72,7 @@ pub(super) fn load_at(cores: f64, points: &[(f64, f64)]) -> Option<f64> {
     (used > idle && idle < 0.85 * cores && load > 0.0).then(|| load * (cores - idle) / (used - idle))
 }
 
-/// Rounds down to two significant digits, or to three if that would lose more than 3 %.
+/// Rounds down to two significant digits, or to three if that would lose more than 1.5 %.
 pub(super) fn round_down(value: f64) -> f64 {
     let to = |digits: f64| {
         let exponent = digits - 1.0 - value.log10().floor();
@@ -83,7 +83,7 @@ pub(super) fn round_down(value: f64) -> f64 {
             (value / scale).floor() * scale
         }
     };
-    if to(2.0) >= 0.97 * value { to(2.0) } else { to(3.0) }
+    if to(2.0) >= 0.985 * value { to(2.0) } else { to(3.0) }
 }
 
 #[cfg(test)]
@@ -165,6 +165,6 @@ mod tests {
     #[test]
     fn target_value_is_never_rounded_up() {
         let rounded = [82.9, 149.9, 12.9, 0.799, 0.004_56, 123_456.0].map(|it| round_down(it).to_string());
-        assert_eq!(rounded, ["82", "149", "12.9", "0.79", "0.0045", "120000"]);
+        assert_eq!(rounded, ["82", "149", "12.9", "0.79", "0.0045", "123000"]);
     }
 }
