@@ -138,12 +138,23 @@ fn cpu_seconds(pid: u32) -> f64 {
         .sum()
 }
 
+/// Returns the requests per second in the minute that has the most of these times.
+fn busiest_minute(times: &[Instant]) -> f64 {
+    let count =
+        |(first, start): (usize, &Instant)| times[first..].partition_point(|at| *at - *start < Duration::from_mins(1));
+    f64::from(u32::try_from(times.iter().enumerate().map(count).max().unwrap()).unwrap()) / 60.0
+}
+
 #[rstest]
 #[tokio::test]
 #[ignore = "takes a quarter of an hour: make test-init"]
 async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(
     #[values(Server::Prometheus, Server::Etcd, Server::Jvm)] server: Server,
 ) {
+    if matches!(server, Server::Jvm) {
+        // The first download can take longer than the wait for the pods.
+        tokio::task::spawn_blocking(java_and_jars).await.unwrap();
+    }
     let options = PrometheusOptions::default().with_scrape_interval(Duration::from_secs(3));
     let env = TestEnv::with_prometheus(&format!("init-{server:?}").to_lowercase(), options).await;
     deploy(&env, "Deployment", 2).await;
@@ -151,6 +162,7 @@ async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(
     let (load, pods) = (Cell::new(0.0), RefCell::new(BTreeMap::<String, Pod>::new()));
     let cadvisor = Exporter::start();
     let _scraped = Scraped::new(&env, cadvisor.address(), None);
+    let served = RefCell::new(Vec::new());
     let send = async {
         let (mut pace, mut due, mut sent) = (tokio::time::interval(TICK), 0.0, 0);
         loop {
@@ -171,7 +183,10 @@ async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(
                 requests.push(answer(server.request(&client, addresses[sent % addresses.len()])));
             }
             // A request fails if its pod has just been removed.
-            join_all(requests).await;
+            let responses = join_all(requests).await;
+            served
+                .borrow_mut()
+                .extend(responses.iter().flatten().map(|_| Instant::now()));
         }
     };
     let story = async {
@@ -183,8 +198,8 @@ async fn autoscaler_of_a_real_program_follows_a_rise_and_a_fall(
             pace.tick().await;
         }
         let printed = init(&env, &env.prometheus, "deployment/web").await;
-        // The query must count each request once.
-        let share = printed.target() / (PEAK / 2.0);
+        // The query must count each request once. On a busy machine, the requests are not sent as evenly as planned.
+        let share = printed.target() / (busiest_minute(&served.borrow()) / 2.0);
         assert!((0.85..1.03).contains(&share), "{}", printed.yaml);
         follow_rise_and_fall(&env, "Deployment", &printed, &load, printed.target()).await;
     };
