@@ -11,8 +11,6 @@ use jiff::{SignedDuration, Timestamp};
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::conditions::clip;
-
 /// The letters that stand for the causes, in their order.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyz";
 /// The maximum length of a cause in characters.
@@ -48,12 +46,13 @@ pub struct LoggedChange {
 
 impl LoggedChange {
     /// Creates a change as the log stores it.
-    pub fn new(at: Timestamp, from: Replicas, to: Replicas, cause: String) -> Self {
+    pub fn new(at: Timestamp, from: Replicas, to: Replicas, mut cause: String) -> Self {
+        cause.truncate(cause.char_indices().nth(MAX_CAUSE).map_or(cause.len(), |(end, _)| end));
         Self {
             time: autoscaler_core::explain::whole_seconds(at),
             from: from.get(),
             to: to.get(),
-            cause: clip(cause, MAX_CAUSE),
+            cause,
         }
     }
 }

@@ -9,11 +9,11 @@ use futures::future::{Either, select};
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::state::Explanation;
 use crate::act::Acted;
 use crate::autoscaler::Autoscaler;
 use crate::context::Context;
 use crate::evaluate::decided::Decided;
+use crate::membership::state::Explanation;
 use crate::membership::state::intent::Intent;
 use crate::membership::steps;
 use crate::report::report_membership_check;
