@@ -10,6 +10,7 @@ use serde_json::json;
 use super::curves::Curve;
 use super::target::Target;
 use crate::prometheus::{scrape_interval, to_error};
+use crate::promql::escaped;
 use crate::replay::fetch::queries::{Hints, equal};
 use crate::replay::fetch::ranges::Ranges;
 use crate::replay::grid::Grid;
@@ -77,10 +78,6 @@ impl Selector {
 pub(super) fn any_of<'a>(texts: impl IntoIterator<Item = &'a str>) -> String {
     let escaped: Vec<_> = texts.into_iter().map(escaped).collect();
     json!(escaped.join("|")).to_string()
-}
-
-fn escaped(text: &str) -> String {
-    regex_lite::escape(text).replace(r"\-", "-")
 }
 
 impl Past<'_> {
