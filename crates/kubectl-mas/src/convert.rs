@@ -195,9 +195,8 @@ impl Converter<'_> {
     fn document(&mut self, document: &Document<'_>) -> Option<String> {
         let place = format!("{}line {}", self.file, document.line);
         let mut fail = |cause: String| {
-            self.out
-                .errors
-                .push(format!("the document at {place} was not converted: {cause}"))
+            let error = format!("the document at {place} was not converted: {cause}");
+            self.out.errors.push(error);
         };
         let parsed = match self.parser.parse(document) {
             Ok(parsed) => parsed,

@@ -118,7 +118,7 @@ impl Slots {
     pub async fn wait<T: Clone>(&self, pending: Pending<Result<T, Failure>>, deadline: Instant) -> Result<T, Failure> {
         let Pending { mut answer, sent, .. } = pending;
         let latency = self.lock().limit.latency();
-        let margin = (2 * latency).min(deadline.duration_since(Instant::now()) / 2);
+        let margin = (2 * latency).min(deadline.duration_since(Instant::now()) * 3 / 4);
         if let Ok(response) = timeout_at(deadline - margin, &mut answer).await {
             return response;
         }

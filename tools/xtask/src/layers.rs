@@ -27,7 +27,7 @@ const LAYERS: &str = "
     profiles: api_server clock
     member_client:
     sources: own_metrics args
-    metrics_api: workload api_server
+    metrics_api: workload api_server args
     workload: api_server clock
     leader: api_server health own_metrics clock
     admin: health

@@ -124,14 +124,15 @@ pub(super) async fn unready_replicas<S: Store>(
     Ok(None)
 }
 
-/// Counts the Ready pods whose rates have missed a sample, or that are among the `missing` ones.
+/// Counts the Ready pods that are among the `missing` ones, or whose rates have missed a sample.
 fn overdue_pods<Scope>(selected: &Selected<'_, Scope>, missing: Replicas, context: &ProbeContext) -> usize {
-    let (Some(newest), Some(interval), false) = (selected.age(), selected.interval, selected.leaf.lingers) else {
-        return 0;
-    };
+    let due = selected
+        .age()
+        .zip(selected.interval)
+        .map(|(newest, interval)| newest + interval);
     let (mut on_time, mut overdue) = (BTreeSet::new(), BTreeSet::new());
     for series in &selected.current.pods {
-        let is_overdue = series.age > newest + interval;
+        let is_overdue = !selected.leaf.lingers && due.is_some_and(|due| series.age > due);
         if is_overdue { &mut overdue } else { &mut on_time }.insert(&series.pod);
     }
     let others = (context.workload.ready.get() as usize).saturating_sub(on_time.len());

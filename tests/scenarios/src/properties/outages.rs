@@ -364,6 +364,11 @@ fn pushed(supplier: Supplier, scrape: i64, range: Option<i64>, window: i64) -> S
     &[(Unscraped(8), 232, 13), (Unready(2), 138, 3)],
     10
 )]
+#[case::late_gauges_show_two_losses(
+    Setup { delay: seconds(243), is_staggered: false, ..pushed(Supplier::Pods, 15, None, 60) },
+    &[(Unready(1), 210, 11), (Unscraped(5), 101, 32), (Unready(2), 221, 23)],
+    7
+)]
 fn r2_lost_samples_keep_the_replicas(#[case] setup: Setup, #[case] losses: &[(Loss, i32, i32)], #[case] needed: u32) {
     keeps_replicas(&setup, losses, needed).unwrap();
 }
