@@ -238,7 +238,9 @@ impl<'a> Linter<'a> {
                         workload,
                         autoscaler.policy.scale_up.tolerance,
                     ));
-                    if let Some(archive) = self.archive.filter(|_| own.is_empty()) {
+                    if own.is_empty()
+                        && let Some(archive) = self.archive
+                    {
                         match history::mistake(archive, &autoscaler, metric).await {
                             Ok(found) => own.extend(found),
                             Err(error) => self

@@ -319,3 +319,30 @@ async fn constant_of_each_pod_is_no_load_although_an_autoscaler_makes_its_sum_fo
     assert_eq!(printed.spec["metrics"][0]["resource"]["name"], "cpu");
     assert_contains(&printed.report, "is constant in each pod");
 }
+
+#[tokio::test]
+async fn peak_before_the_first_recorded_replica_count_is_divided_by_the_pods_that_served_it() {
+    let env = TestEnv::new("init-gap").await;
+    deploy(&env, "StatefulSet", 2).await;
+    let scrape = Duration::from_secs(30);
+    let mut options = PrometheusOptions::default();
+    for name in ["kube_statefulset_replicas", "kube_statefulset_status_replicas_ready"] {
+        let series = format!(r#"{name}{{namespace="{}",statefulset="web"}}"#, env.namespace);
+        options = options.with_history(series, Duration::from_hours(1), scrape, |_| 2.0);
+    }
+    for ordinal in 0..6_u32 {
+        let period = (workloads::PERIOD, Duration::from_hours(if ordinal < 2 { 0 } else { 3 }));
+        for (name, factor) in [
+            ("container_cpu_usage_seconds_total", 0.001),
+            ("http_requests_total", 1.0),
+        ] {
+            let selector = format!("{name}{{OWN,container='main'}}");
+            let series = workloads::series_of(&selector, &env.namespace, &format!("web-{ordinal}"));
+            // Each pod serves between 20 and 180 requests a second.
+            let served = |seconds: f64| 100.0 * seconds + 80.0 * 1_500.0 * (1.0 - (seconds / 1_500.0).cos());
+            options = options.with_history_until(series, period, scrape, |age| factor * served(age.as_secs_f64()));
+        }
+    }
+    let printed = init(&env, &Prometheus::start(options).await.unwrap(), "sts/web").await;
+    assert!((165.0..=180.0).contains(&printed.target()), "{}", printed.yaml);
+}

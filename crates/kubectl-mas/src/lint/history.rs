@@ -21,7 +21,7 @@ pub(super) async fn mistake(archive: &Archive, autoscaler: &Autoscaler, metric: 
     Ok(highest.zip(metric.written_target()).map(|(highest, (place, _))| {
         let highest = figure(highest);
         let message = format!(
-            "in the last 7 days a replica has served at most {highest}, and the target value is more than twice that, \
+            "in the last 14 days a replica has served at most {highest}, and the target value is more than twice that, \
              so the remaining pods would get an untested load"
         );
         Mistake::new(Rule::UntestedTarget, place, message)
@@ -38,10 +38,10 @@ async fn several_namespaces(archive: &Archive, autoscaler: &Autoscaler, metric: 
     }
     let leaves = metric.leaves();
     let selectors: Vec<_> = leaves.iter().map(|it| it.instant(SignedDuration::ZERO)).collect();
-    // One selector with a namespace can confine the others, in a join.
+    // One selector with a namespace can confine the others, in a join. So does the DNS name of a Service.
     if selectors.iter().any(|it| {
         it.split_once('{')
-            .is_some_and(|(_, matchers)| matchers.contains("namespace"))
+            .is_some_and(|(_, matchers)| matchers.contains("namespace") || matchers.contains(".svc"))
     }) {
         return Ok(None);
     }

@@ -21,9 +21,9 @@ pub(super) struct Bases<'a> {
     overlays: HashSet<&'a Path>,
     /// The names of the MetricAutoscalers that have a target.
     names: HashSet<&'a str>,
-    /// The kinds and names of the workloads whose requests or limits a patch may change. A patch often names another
+    /// The kinds and names of the workloads whose resources or grace period a patch may change. A patch often names another
     /// namespace than its base.
-    resized: HashSet<[&'a str; 2]>,
+    patched: HashSet<[&'a str; 2]>,
 }
 
 /// The objects of one name whose files are at or below a path. Several directories can have one, as `prod/` and
@@ -70,11 +70,11 @@ impl<'a> Bases<'a> {
             if !bases.is_patch(manifest) {
                 let namesakes = bases.objects.entry(manifest.identity()).or_default();
                 namesakes.add(&path(manifest), manifest);
-            } else if manifest.object["spec"]["template"]
-                .to_string()
-                .contains("\"resources\"")
-            {
-                bases.resized.insert([manifest.kind(), manifest.name()]);
+                continue;
+            }
+            let template = manifest.object["spec"]["template"].to_string();
+            if template.contains("\"resources\"") || template.contains("\"terminationGracePeriodSeconds\"") {
+                bases.patched.insert([manifest.kind(), manifest.name()]);
             }
         }
         bases
@@ -109,10 +109,10 @@ impl<'a> Bases<'a> {
         is_partial || manifest.file().is_some_and(|file| self.patch_files.contains(file))
     }
 
-    /// Returns an autoscaler's target, if it is among the manifests and its resources are known.
+    /// Returns an autoscaler's target, if it is among the manifests and no patch changes what the rules read.
     pub(super) fn workload(&self, autoscaler: &Manifest) -> Option<&'a Value> {
         let [_, kind, name] = autoscaler.target();
-        if self.resized.contains(&[kind, name]) {
+        if self.patched.contains(&[kind, name]) {
             return None;
         }
         Some(&self.target(autoscaler)?.object)

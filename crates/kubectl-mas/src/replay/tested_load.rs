@@ -1,4 +1,4 @@
-//! Finds, for `lint`, a target value that is far above any load that a pod has served in the last week.
+//! Finds, for `lint`, a target value that is far above any load that a pod has served in the last 14 days.
 
 use anyhow::Result;
 use autoscaler_core::TargetKind;
@@ -20,8 +20,9 @@ pub(crate) async fn far_below_target(
     metric: &Metric,
 ) -> Result<Option<f64>> {
     let target = metric.policy.target.filter(|it| it.kind() == TargetKind::AverageValue);
-    // Beside a queue, a metric usually only keeps the last replica.
-    let is_load = metric.shows_load() && autoscaler.has_own_query(metric) && autoscaler.spec.queue.is_none();
+    // Beside a queue or another metric, a high target value need not remove any replica.
+    let is_alone = autoscaler.spec.queue.is_none() && autoscaler.metrics.len() == 1;
+    let is_load = is_alone && metric.shows_load() && autoscaler.has_own_query(metric);
     let Some(target) = target.filter(|_| is_load) else {
         return Ok(None);
     };
@@ -50,6 +51,6 @@ pub(crate) async fn far_below_target(
         return Ok(None);
     }
     let lowest = autoscaler.policy.bounds.min().get().max(1);
-    let highest = format!("max_over_time(({per_replica})[7d:5m]) and max_over_time(({replicas})[7d:5m]) > {lowest}");
+    let highest = format!("max_over_time(({per_replica})[14d:5m]) and max_over_time(({replicas})[14d:5m]) > {lowest}");
     Ok(ask(highest).await?.filter(|load| *load > 0.0).filter(is_far_below))
 }

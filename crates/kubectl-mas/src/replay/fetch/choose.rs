@@ -87,7 +87,7 @@ impl Choice {
         })
     }
 
-    /// Returns whether the present autoscaler has existed for less than an hour, and a quarter, of the grid.
+    /// Returns whether the present autoscaler is younger than both an hour and a quarter of the grid's length.
     pub(in crate::replay) fn is_new(&self, grid: Grid) -> bool {
         let age = self
             .present

@@ -103,7 +103,11 @@ impl<'a> Gatherer<'a> {
         let (is_hpa_recorded, bounds_change) = record::bounds(minutes, &self.queries(&choice.present).bounds()).await?;
         let (changed_at, bounds_change) = bounds_change.unzip();
         // A new autoscaler has too little record of its own. It counts as a first run instead.
-        let created = choice.present.created().filter(|_| !choice.is_new(grid));
+        let created = if choice.is_new(grid) {
+            None
+        } else {
+            choice.present.created()
+        };
         let without_start_up = self.without_start_up(&choice.present, &loads[0]).await?;
         let Self {
             by_past_requests,

@@ -34,7 +34,8 @@ const MAX: &str = "/spec/maxReplicas";
 const METRIC: &str = "/spec/metrics/0";
 /// The width at which comments are wrapped.
 const WIDTH: usize = 104;
-const MINUTES_IN_A_WEEK: f64 = 6.75 * 24.0 * 60.0;
+/// The minutes of history that count as a whole week.
+const NEARLY_A_WEEK: f64 = 6.75 * 24.0 * 60.0;
 
 /// The autoscaler under construction.
 pub(super) struct Proposal<'a> {
@@ -146,7 +147,7 @@ impl<'a> Proposal<'a> {
             None => self.set_cpu_target(peak),
         };
         self.set_bounds(cluster, peak.load / value).await;
-        if survey.minutes() < MINUTES_IN_A_WEEK {
+        if survey.minutes() < NEARLY_A_WEEK {
             self.warnings.push(format!(
                 "the history covers only {}, so it may lack the real peak: run init again when there is a week of it",
                 duration(survey.minutes())
@@ -266,7 +267,7 @@ impl<'a> Proposal<'a> {
         Workloads::new(&manifests).choose(&manifests[0], &[])
     }
 
-    /// Reads the replay's data. If no replica counts are recorded, counts the pods that have series.
+    /// Reads the replay's data. Where no replica count is recorded, counts the pods that have series.
     async fn gather(&self, survey: &Survey) -> Result<(Timeline, Vec<Loads>)> {
         let Past {
             archive, hints, now, ..
@@ -278,7 +279,8 @@ impl<'a> Proposal<'a> {
         let (mut timeline, loads) =
             super::super::gather(archive, &choice, hints, Assumptions::default(), false, period).await?;
         let own = self.query.map(|it| &it.selector).filter(|it| it.is_own);
-        if let (None, Some(selector)) = (&timeline.record, own.or(survey.cpu_selector.as_ref())) {
+        let has_gaps = timeline.counted.clone().any(|step| timeline.recorded(step).is_none());
+        if has_gaps && let Some(selector) = own.or(survey.cpu_selector.as_ref()) {
             let apart = if selector.matchers.contains("pod") {
                 POD
             } else {
@@ -303,11 +305,14 @@ impl<'a> Proposal<'a> {
                     ready: whole(ready.or(pods)?),
                 })
             };
-            timeline.record = Some(Record {
-                replica_counts: counts.into_iter().zip(ready).map(count).collect(),
+            let record = timeline.record.get_or_insert_with(|| Record {
+                replica_counts: vec![None; counts.len()],
                 source: "the pods that have series",
                 scrape_interval: SignedDuration::ZERO,
             });
+            for (recorded, found) in record.replica_counts.iter_mut().zip(counts.into_iter().zip(ready)) {
+                *recorded = recorded.or_else(|| count(found));
+            }
         }
         Ok((timeline, loads))
     }
@@ -495,7 +500,9 @@ impl<'a> Proposal<'a> {
         if old_min > min {
             (min, why) = (old_min, "The minimum of its present autoscaler.".to_owned());
         }
-        while let Some(budget) = budgets.blocking(min).filter(|_| budgets.blocking(today).is_none()) {
+        while budgets.blocking(today).is_none()
+            && let Some(budget) = budgets.blocking(min)
+        {
             (min, why) = (
                 min + 1,
                 format!("With fewer, PodDisruptionBudget {budget} would block node drains."),

@@ -7,11 +7,11 @@ use autoscaler_promql::archive::Points;
 use autoscaler_promql::label;
 use autoscaler_promql::mistakes::advised_range;
 use jiff::SignedDuration;
-use serde_json::json;
 
 use super::past::{Past, Selector, any_of};
 use super::survey::{Candidate, POD};
 use super::{curves, names};
+use crate::replay::fetch::queries::equal;
 use crate::replay::grid::Grid;
 
 /// The labels by which meshes and tracing libraries tell the two ends of a request apart, with the value of each end.
@@ -61,17 +61,23 @@ impl Query {
         for (name, incoming, outgoing) in ENDS {
             let has = |value| values.get(name).is_some_and(|all| all.contains(value));
             if has(incoming) {
-                selector = selector.with(&format!("{name}={}", json!(incoming)));
+                selector = selector.with(&equal(name, incoming));
             } else if has(outgoing) && selector.is_own {
                 return Ok(Err("counts outgoing requests"));
             }
         }
         if let Some(job) = one_of_several_jobs(&series) {
-            selector = selector.with(&format!("job={}", json!(job)));
+            selector = selector.with(&equal("job", job));
             reasons.push("Several jobs scrape it, so the query reads one of them.".to_owned());
         }
         if candidate.is_counter {
-            for (name, all) in &values {
+            // These labels tell the pods apart, and the name of a pod such as `live-api-0` says nothing about a request.
+            let is_of_pods = |name: &str| {
+                POD.split(", ")
+                    .chain(["instance", "job", "container"])
+                    .any(|it| it == name)
+            };
+            for (name, all) in values.iter().filter(|(name, _)| !is_of_pods(name)) {
                 let suspects = all.iter().copied();
                 let suspects = suspects.filter(|it| names::may_be_health_check(it) || past.target.is_probed_at(it));
                 // A label with one value, such as the namespace, cannot set health checks apart.
@@ -87,7 +93,9 @@ impl Query {
             return Ok(Err("is constant in each pod"));
         }
         let scrape = past.scrape_interval(&selector).await?;
-        if let Some(scrape) = scrape.filter(|_| candidate.is_counter) {
+        if candidate.is_counter
+            && let Some(scrape) = scrape
+        {
             reasons.push(format!(
                 "The range covers at least four scrapes, which are {scrape:#} apart."
             ));

@@ -24,11 +24,16 @@ impl Peak {
     pub(super) fn find(totals: &[Sample], timeline: &Timeline, today: u32) -> Option<Self> {
         let counted = timeline.counted.clone();
         let length = timeline.grid.steps_in(SUSTAINED).min(counted.len() / 10).max(1);
+        let has_counts = counted.clone().any(|step| timeline.recorded(step).is_some());
         let parts = counted.clone().step_by(length).filter_map(|start| {
             let end = counted.end.min(start + length);
             let loads = totals[start..end].iter().filter_map(|it| Some(it.number()?.as_f64()));
             let near = start.saturating_sub(3 * length)..counted.end.min(end + length);
             let counts = || near.clone().filter_map(|step| timeline.recorded(step));
+            // More pods than today's may have served this load.
+            if has_counts && counts().next().is_none() {
+                return None;
+            }
             // Pods that a scale-up has just added are not Ready either, but the Ready ones do not become fewer.
             let has_lost_pods = counts()
                 .zip(counts().skip(1))
@@ -63,7 +68,10 @@ impl Peak {
 /// Returns the load at which a pod uses `cores`, from pairs of a pod's load and CPU usage. Returns `None` if an idle pod
 /// already uses nearly that much, because more replicas would then not lower the usage.
 pub(super) fn load_at(cores: f64, points: &[(f64, f64)]) -> Option<f64> {
-    let [(quiet_load, quiet_cores), (load, used)] = curves::ends(points).filter(|_| points.len() >= FEWEST_STEPS)?;
+    if points.len() < FEWEST_STEPS {
+        return None;
+    }
+    let [(quiet_load, quiet_cores), (load, used)] = curves::ends(points)?;
     // Under an autoscaler, the load of a pod varies too little to tell its idle usage.
     let mut idle = 0.0;
     if quiet_load < 0.8 * load {

@@ -34,7 +34,7 @@ pub(super) struct Survey {
     /// The cores that all pods use, at each step of `grid`.
     pub(super) cpu: Curve,
     pub(super) cpu_varies: bool,
-    /// Whether the candidates are compared with the CPU usage. Otherwise they are compared with the first of them.
+    /// Whether the candidates are compared with the CPU usage, and not with the one whose name sounds most like work.
     pub(super) is_by_cpu: bool,
     /// The best candidate is the first.
     pub(super) candidates: Vec<Candidate>,
@@ -214,7 +214,8 @@ fn rank(candidates: &mut [Candidate], load: &[Option<f64>]) {
     }
     let unexplained = |it: &Candidate| 1.0 - it.correlation.powi(2);
     let usable = candidates.iter().filter(|it| it.flaw.is_none());
-    let tie = (3.0 * usable.map(unexplained).fold(1.0, f64::min)).max(0.1);
+    let least = usable.map(unexplained).fold(1.0, f64::min);
+    let tie = (3.0 * least).clamp(0.1, least + 0.15);
     let merit = |it: &Candidate| {
         let by_name = names::rank(&it.selector.name) + i32::from(it.is_counter) + i32::from(it.selector.is_own);
         let is_tied = it.correlation >= FOLLOWS && unexplained(it) <= tie;
