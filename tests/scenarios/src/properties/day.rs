@@ -235,8 +235,9 @@ impl<'a> Record<'a> {
     /// Returns whether R2 states that routine work can cause this Warning.
     fn may_warn(&self, step: &Step) -> bool {
         let lacks_data = ["no successful scrape", "were interrupted"].map(|it| step.summary.contains(it));
-        self.setup.keeps_instance && lacks_data.contains(&true)
-            || !step.has_scraped_pod && step.summary.contains("no series")
+        // Without a scraped pod, the range has only old samples, and later none.
+        let has_no_data = ["has no recent sample", "no series"].map(|it| step.summary.contains(it));
+        self.setup.keeps_instance && lacks_data.contains(&true) || !step.has_scraped_pod && has_no_data.contains(&true)
     }
 
     /// Checks that the surplus replicas go one lookback after the last pod has started, without another window.
