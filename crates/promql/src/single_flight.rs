@@ -151,7 +151,7 @@ impl<A: Clone + Send + Sync + 'static> SingleFlight<A> {
 
     /// Returns when the request with this key was last sent, if it is still in flight or cached.
     pub fn sent(&self, key: &str) -> Option<Instant> {
-        self.lock().entries.get(key)?.sent.0.get().copied()
+        self.lock().entries.get(key)?.sent.time()
     }
 
     fn flight(
@@ -234,9 +234,9 @@ impl Sent {
         *self.0.get_or_init(Instant::now)
     }
 
-    /// Returns whether the request has been sent.
-    pub(crate) fn is_set(&self) -> bool {
-        self.0.get().is_some()
+    /// Returns the send time, if the request has been sent.
+    pub(crate) fn time(&self) -> Option<Instant> {
+        self.0.get().copied()
     }
 
     fn is(&self, other: &Self) -> bool {

@@ -118,18 +118,25 @@ impl Slots {
     pub async fn wait<T: Clone>(&self, pending: Pending<Result<T, Failure>>, deadline: Instant) -> Result<T, Failure> {
         let Pending { mut answer, sent, .. } = pending;
         let latency = self.lock().limit.latency();
-        let margin = (2 * latency).min(deadline.duration_since(Instant::now()) * 3 / 4);
-        if let Ok(response) = timeout_at(deadline - margin, &mut answer).await {
-            return response;
+        let (began, length) = (Instant::now(), deadline.duration_since(Instant::now()));
+        let margin = (2 * latency).min(length * 3 / 4);
+        let mut response = timeout_at(deadline - margin, &mut answer).await;
+        if response.is_err() && sent.time().is_some() {
+            response = timeout_at(deadline, answer).await;
         }
-        let timeout = Failure::of(FailureClass::Timeout);
-        if !sent.is_set() {
-            return Err(timeout.because(
-                "the query had to wait for others and was not sent, because the source is saturated or does not \
+        response.unwrap_or_else(|_| {
+            let timeout = Failure::of(FailureClass::Timeout);
+            if sent
+                .time()
+                .is_some_and(|sent| sent < began + MIN_SLOW_TIME.max(length / 2))
+            {
+                return Err(timeout);
+            }
+            Err(timeout.because(
+                "the query had to wait for others and timed out, because the source is saturated or does not \
                  respond; give the source more capacity, or raise intervalSeconds",
-            ));
-        }
-        timeout_at(deadline, answer).await.unwrap_or(Err(timeout))
+            ))
+        })
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
