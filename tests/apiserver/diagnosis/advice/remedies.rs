@@ -21,10 +21,11 @@ use crate::test_env::{DEADLINE, TestEnv};
 
 /// The rules of `lint` that print no query and no target type.
 const OTHER_RULES: &str = "Invalid NoSeries RefusedQuery TwoWriters StaleSamples ProbeFailed NoForecast RateOfGauge \
-    MemoryUnit NoMembership NoTimeZone TargetNotFound UnprobedQuery";
+    MemoryUnit NoMembership NoTimeZone ShortGracePeriod TargetNotFound UnprobedQuery UntestedTarget";
 /// The rules whose remedy needs more than a load that pods share: a sleeping target, a histogram, running jobs,
-/// days of history, or a change of the application.
-const NEED_MORE: &str = "CannotWake CounterResets ForecastOfQueue QuantileWithoutLe SumOfAverages WaitingJobsOnly";
+/// days of history, another namespace, or a change of the application.
+const NEED_MORE: &str =
+    "CannotWake CounterResets ForecastOfQueue QuantileWithoutLe SeveralNamespaces SumOfAverages WaitingJobsOnly";
 
 /// The series of a metric. One replica serves 50, so a mean is 50 at the right count.
 #[derive(Debug, Clone, Copy)]
