@@ -18,6 +18,9 @@ use super::gate::Demand;
 const MIN_RESPONSES: u32 = 40;
 /// The share of a round that may be rejected without HTTP 429, as one in this many. A gateway fails now and then.
 const TOLERATED_REJECTIONS: u32 = 20;
+/// The limit does not grow for a source that is this fast. The default lowest limit then carries 1,000 requests a second,
+/// and each further connection would take about 40 kB.
+const FAST: Duration = Duration::from_millis(20);
 /// After a decrease, the limit does not grow for this many latencies, so that few requests test a saturated source.
 const PAUSE_LATENCIES: u32 = 10;
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -155,7 +158,7 @@ impl Limit {
             let needed = u32::try_from(2 * round.most_in_flight).unwrap_or(u32::MAX);
             self.value = needed.clamp(self.floor, self.value);
             self.target = self.value;
-        } else if Instant::now() >= self.grows_from && self.latency <= self.slowest {
+        } else if Instant::now() >= self.grows_from && self.base > FAST && self.latency <= self.slowest {
             self.target = self.ceiling.min(2 * self.value);
         }
     }

@@ -1,5 +1,6 @@
 use futures::FutureExt;
 use futures::future::join_all;
+use rstest::rstest;
 use tokio::time::{advance, sleep, timeout};
 
 use super::*;
@@ -108,4 +109,20 @@ async fn r27_probes_go_first_and_then_a_query_that_got_no_slot_last_time() {
     let texts = ["first", "new", "late", "probe"];
     let seconds = seconds_sent(&slots, texts.map(|text| ("shop", text, text == "probe"))).await;
     assert_eq!(seconds, [0, 9, 6, 3]);
+}
+
+#[rstest]
+#[case::fast(15, 20)]
+#[case::slow(25, 512)]
+#[tokio::test(start_paused = true)]
+async fn r27_burst_of_queries_raises_the_limit_only_for_a_slow_source(#[case] milliseconds: u64, #[case] most: usize) {
+    let slots = Slots::new(&(20..=512), LONG);
+    let in_flight = async |query| {
+        let slot = slots.acquire("shop", query, false).await;
+        let in_flight = slots.all.demand().in_flight;
+        sleep(Duration::from_millis(milliseconds)).await;
+        slot.end(None);
+        in_flight
+    };
+    assert_eq!(join_all((0..3_000).map(in_flight)).await.into_iter().max(), Some(most));
 }
