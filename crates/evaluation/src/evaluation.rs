@@ -29,8 +29,9 @@ pub struct Outcome {
 }
 
 impl<'a> Evaluation<'a> {
-    /// Reads every metric, and the query of `maxReplicasFrom`.
-    pub async fn read(spec: &'a CompiledSpec, target: Target, host: &mut impl Host) -> Option<Self> {
+    /// Reads every metric, and the query of `maxReplicasFrom`. The target is boxed, because each async function that
+    /// it passes through would keep a copy.
+    pub async fn read(spec: &'a CompiledSpec, target: Box<Target>, host: &mut impl Host) -> Option<Self> {
         let mut results = read::read_all(spec, target, host).await?;
         declared_types::update(&mut results, host).await?;
         Some(Self(results))

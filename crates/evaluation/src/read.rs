@@ -18,7 +18,7 @@ use crate::target::Target;
 /// Reads all metrics and the query of `maxReplicasFrom` concurrently.
 pub(crate) async fn read_all<'a>(
     spec: &'a CompiledSpec,
-    mut target: Target,
+    mut target: Box<Target>,
     host: &mut impl Host,
 ) -> Option<Results<'a>> {
     let source = host.source();

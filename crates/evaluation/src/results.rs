@@ -12,7 +12,7 @@ use crate::target::Target;
 pub(crate) struct Results<'a> {
     pub spec: &'a CompiledSpec,
     /// The target, whose observation has the result of each of `spec.metrics`.
-    pub target: Target,
+    pub target: Box<Target>,
     /// The result of the `maxReplicasFrom` query, if the spec has one.
     pub cap: Option<Measured>,
     /// The indices of the queries that are not known to have had more than a default value, each with the reason (R4).

@@ -224,7 +224,7 @@ async fn send(context: &Context, autoscaler: &mut Autoscaler, target: &TargetVie
         Ok(ScaleOutcome::Superseded) => (ScaleWriteOutcome::Superseded, Effect::Superseded),
         Err(error) => {
             if let TargetError::OutcomeUnknown(_) = error {
-                autoscaler.memory.unconfirmed = Some(attempt);
+                autoscaler.memory.unconfirmed = Some(Box::new(attempt));
                 // The write may have removed the last replica, so record the target as asleep. If the write did not
                 // take effect, the next evaluation clears this.
                 if to == Replicas::ZERO {

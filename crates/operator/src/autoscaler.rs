@@ -40,7 +40,7 @@ use crate::workload::pods::TargetPods;
 /// The age up to which an autoscaler without a status counts as new. An older one is assumed to have lost its status.
 const MAX_AGE_WITHOUT_STATUS: SignedDuration = SignedDuration::from_mins(1);
 
-/// The state of one MetricAutoscaler, owned by its worker task.
+/// The state of one MetricAutoscaler, owned by its worker task. Large parts that most autoscalers lack are boxed.
 #[derive(Debug)]
 pub(crate) struct Autoscaler {
     /// The version of the object that the worker currently acts on.
@@ -50,7 +50,7 @@ pub(crate) struct Autoscaler {
     /// The history and other state that one evaluation passes to the next.
     pub memory: Memory,
     /// The watch of the target's pods, while evaluations need it.
-    pub pods: Option<TargetPods>,
+    pub pods: Option<Box<TargetPods>>,
     /// The forecasts of the metrics, and their range queries in progress.
     pub forecasts: Forecasts,
     /// The marks and the wait of `spec.busyPods`.
@@ -112,7 +112,7 @@ impl Autoscaler {
         let summary = Summary::parse(status.summary.as_deref().unwrap_or_default());
         // A leader releases the Lease only after all its writes have ended.
         if continuity == Continuity::Broken {
-            memory.unconfirmed = membership.current.unconfirmed_write(&summary, now);
+            memory.unconfirmed = membership.current.unconfirmed_write(&summary, now).map(Box::new);
         }
         let mut events: VecDeque<_> = annotation_warning(&snapshot, now).into_iter().collect();
         if status.evaluated_generation() != Some(snapshot.generation) {
@@ -272,7 +272,7 @@ impl Autoscaler {
         if let Some(change) = outcome.change {
             self.record_change(change);
         }
-        self.memory.unconfirmed = outcome.unconfirmed.or(self.memory.unconfirmed.take());
+        self.memory.unconfirmed = outcome.unconfirmed.map(Box::new).or(self.memory.unconfirmed.take());
     }
 
     /// Chooses the sources for an evaluation. A change of sources counts as a gap in the history, because the earlier

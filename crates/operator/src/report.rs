@@ -135,7 +135,7 @@ fn outcome(acted: &Acted) -> EvaluationOutcome {
 /// Logs one line for each scale write and each condition change. In a steady state it logs only at debug level.
 fn log(autoscaler: &Autoscaler, acted: &Acted, changes: &[ConditionChange]) {
     let Snapshot { namespace, name, .. } = &*autoscaler.snapshot;
-    if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
+    if let Some(ScaleAttempt { from, to, why, .. }) = autoscaler.memory.confirmed.as_deref() {
         let why = format!("{why} (the API server had not responded to the write)");
         log_scaled(&autoscaler.snapshot, *from, *to, &why);
     }
@@ -238,7 +238,7 @@ fn note_events(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted, ch
     {
         events.push(EventNote::condition(false, reason::REPLICAS_RESET.to_owned(), reset));
     }
-    if let Some(ScaleAttempt { from, to, why, .. }) = &autoscaler.memory.confirmed {
+    if let Some(ScaleAttempt { from, to, why, .. }) = autoscaler.memory.confirmed.as_deref() {
         events.push(EventNote::rescaled(*from, *to, why));
     }
     if let (Effect::Scaled { from, to }, Some(decided)) = (acted.effect(), acted.decided()) {

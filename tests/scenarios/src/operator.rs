@@ -166,7 +166,7 @@ impl Operator {
             forecasters: &mut self.forecasters,
         };
         let outcome = at_once(async {
-            let mut evaluation = Evaluation::read(&spec, target, &mut turn).await?;
+            let mut evaluation = Evaluation::read(&spec, Box::new(target), &mut turn).await?;
             let decided = evaluation.decide(&mut turn).await?;
             Some(evaluation.finish(decided, &mut turn))
         });

@@ -30,9 +30,9 @@ pub(crate) struct Memory {
     /// evaluations.
     pub sources: ResolvedSources,
     /// A scale write that got no response, and may or may not have been applied.
-    pub unconfirmed: Option<ScaleAttempt>,
+    pub unconfirmed: Option<Box<ScaleAttempt>>,
     /// An earlier scale write without a response that, as the current evaluation found, was applied.
-    pub confirmed: Option<ScaleAttempt>,
+    pub confirmed: Option<Box<ScaleAttempt>>,
     /// The writer that reverts the operator's changes, during a conflict (R22).
     pub reverter: Option<String>,
     /// The time when the target's rollout last made progress, and the number of updated replicas at that time.

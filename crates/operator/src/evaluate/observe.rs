@@ -90,7 +90,11 @@ pub(crate) async fn observe(
     observed
 }
 
-async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetPods>) -> Result<Box<Seen>, Blocked> {
+async fn seen(
+    input: &Input<'_>,
+    memory: &mut Memory,
+    watch: &mut Option<Box<TargetPods>>,
+) -> Result<Box<Seen>, Blocked> {
     let active = active_spec(input);
     if active.is_err() {
         memory.target_kind = None;
@@ -167,7 +171,7 @@ async fn seen(input: &Input<'_>, memory: &mut Memory, watch: &mut Option<TargetP
     }
     Ok(Box::new(Seen {
         pods,
-        combined_selector: watch.as_ref().and_then(TargetPods::combined_selector),
+        combined_selector: watch.as_deref().and_then(TargetPods::combined_selector),
         rollout,
         rollouts_since: memory.rollouts_since,
         clock_skew: clock_skew(context, &spec),
@@ -200,7 +204,7 @@ async fn missing_membership(input: &Input<'_>, target: &TargetView) -> Option<St
 /// pods.
 async fn watch_pods(
     context: &Context,
-    watch: &mut Option<TargetPods>,
+    watch: &mut Option<Box<TargetPods>>,
     namespace: &str,
     reference: &ScaleTargetRef,
     target: &TargetView,
@@ -210,7 +214,7 @@ async fn watch_pods(
     let selector = target.selector.as_ref().ok_or(PodsError::NoSelector)?;
     let pods = match before.take_if(|pods| pods.is_for(&target.uid, selector)) {
         Some(pods) => pods,
-        None => context.pods.track_target(namespace, reference, &target.uid, selector)?,
+        None => Box::new(context.pods.track_target(namespace, reference, &target.uid, selector)?),
     };
     drop(before);
     let replicas = target.replicas.unwrap_or(Replicas::ZERO);

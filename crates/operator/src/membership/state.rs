@@ -161,7 +161,7 @@ impl MembershipState {
             || actionable.is_some() && self.pods.leftovers != Leftovers::None
             || self.checks.is_periodic_check_due(now)
             || last_replicas.is_some_and(|replicas| replicas != last.replicas)
-            || desired.is_some_and(|desired| desired != last.replicas) && satisfied != intent
+            || desired.is_some_and(|desired| desired != last.replicas) && satisfied.as_deref() != intent.as_ref()
     }
 
     /// Records a completed membership check: the member count that all members agree on, which pods are still new, and

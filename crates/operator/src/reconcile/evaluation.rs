@@ -39,7 +39,7 @@ pub(super) async fn evaluate(
         missing_forecasts: Vec::new(),
     };
     let known_types = host.autoscaler.memory.evaluation.is_counter.clone();
-    let mut evaluation = Evaluation::read(&seen.spec, seen.evaluation_target(), &mut host).await?;
+    let mut evaluation = Evaluation::read(&seen.spec, Box::new(seen.evaluation_target()), &mut host).await?;
     let has_new_types = host.autoscaler.memory.evaluation.is_counter != known_types;
     if has_new_types {
         host.autoscaler.apply_declared_types();

@@ -28,9 +28,9 @@ pub(crate) struct LastEvaluation {
     pub is_new: bool,
     /// The last decision for which a membership check found nothing to do, for example because the profile does not
     /// allow the desired member count.
-    pub satisfied: Option<Intent>,
+    pub satisfied: Option<Box<Intent>>,
     /// The target from the last readable spec.
-    pub reference: Option<ScaleTargetRef>,
+    pub reference: Option<Box<ScaleTargetRef>>,
 }
 
 impl LastEvaluation {
@@ -39,7 +39,7 @@ impl LastEvaluation {
     pub(crate) fn set(&mut self, snapshot: &Snapshot, intent: Intent) {
         self.intent = Some(intent);
         if let Some(reference) = &snapshot.reference {
-            self.reference = Some(reference.clone());
+            self.reference = Some(Box::new(reference.clone()));
         }
     }
 }

@@ -167,7 +167,7 @@ async fn prepare(
     snapshot: &Snapshot,
     membership: &mut MembershipState,
 ) -> Result<(ScaleTargetRef, Arc<CheckedProfile>, Intent), CheckError> {
-    let reference = membership.evaluation.reference.clone().ok_or(CheckError::NoReference)?;
+    let reference = *membership.evaluation.reference.clone().ok_or(CheckError::NoReference)?;
     let intent = membership.evaluation.intent.clone().ok_or(CheckError::NoReference)?;
     let name = snapshot.spec().and_then(|spec| spec.membership.clone());
     let Some(operation) = membership.current.get().cloned() else {

@@ -92,7 +92,7 @@ fn next_operation(parts: &mut MembershipParts<'_>, check: &MemberCheck, intent: 
         Err(idle) => {
             if matches!(idle, Idle::AtGoal | Idle::Held) {
                 past.goal = None;
-                evaluation.satisfied = Some(intent.clone());
+                evaluation.satisfied = Some(Box::new(intent.clone()));
             }
             return Err(because(past, &idle));
         }
