@@ -23,8 +23,8 @@ use self::gate::{Gate, Pass};
 use self::limit::Limit;
 use crate::single_flight::Pending;
 
-/// The minimum time that a request must have waited for its query to count as slow. A request that is cancelled sooner
-/// might still have been fast.
+/// The minimum time that a request must have been in flight for its query to count as slow. A request that is cancelled
+/// sooner might still have been fast.
 const MIN_SLOW_TIME: Duration = Duration::from_millis(500);
 /// How long an unanswered query is remembered after its last attempt. It is longer than the longest interval.
 const EXPIRY: Duration = Duration::from_mins(65);
@@ -118,7 +118,8 @@ impl Slots {
     pub async fn wait<T: Clone>(&self, pending: Pending<Result<T, Failure>>, deadline: Instant) -> Result<T, Failure> {
         let Pending { mut answer, sent, .. } = pending;
         let latency = self.lock().limit.latency();
-        let (began, length) = (Instant::now(), deadline.duration_since(Instant::now()));
+        let began = Instant::now();
+        let length = deadline - began;
         let margin = (2 * latency).min(length * 3 / 4);
         let mut response = timeout_at(deadline - margin, &mut answer).await;
         if response.is_err() && sent.time().is_some() {

@@ -1,8 +1,9 @@
 //! Finds how many concurrent requests a source can take. Does no I/O.
 //!
 //! A distant source needs many requests in flight, and responds as quickly with them. A source that is short of CPU
-//! only queues them, so its latency grows with their number. The limit therefore doubles while requests wait and the
-//! latency stays near that at the lowest limit. It falls when the latency grows, or the source rejects requests.
+//! only queues them, so its latency grows with their number. For a slow source, the limit therefore doubles while requests
+//! wait and the latency stays near that at the lowest limit. It falls when the latency grows, or the source rejects
+//! requests.
 //!
 //! Latencies are compared in rounds of at least as many responses as there are slots. A round's latency is their
 //! geometric mean, which a few expensive queries hardly change.
@@ -16,16 +17,17 @@ use super::gate::Demand;
 
 /// The fewest responses of a round.
 const MIN_RESPONSES: u32 = 40;
-/// The share of a round that may be rejected without HTTP 429, as one in this many. A gateway fails now and then.
+/// One in this many requests of a round may be rejected without HTTP 429, because gateways fail occasionally.
 const TOLERATED_REJECTIONS: u32 = 20;
-/// The limit does not grow for a source that is this fast. The default lowest limit then carries 1,000 requests a second,
-/// and each further connection would take about 40 kB.
-const FAST: Duration = Duration::from_millis(20);
+/// The limit does not grow if its lowest value carries this many requests a second, because each further connection
+/// takes about 40 kB.
+const AMPLE_RATE: u32 = 1_000;
 /// After a decrease, the limit does not grow for this many latencies, so that few requests test a saturated source.
 const PAUSE_LATENCIES: u32 = 10;
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
-/// The pause after HTTP 429. It is longer, because each attempt to pass a quota costs a request.
+/// The pause after HTTP 429. It is longer, because each attempt to pass a quota costs requests.
 const QUOTA_PAUSE: Duration = Duration::from_mins(5);
+const LONGEST_QUOTA_PAUSE: Duration = Duration::from_hours(1);
 
 /// The limit on the concurrent requests to one source.
 #[derive(Debug)]
@@ -45,6 +47,7 @@ pub(super) struct Limit {
     /// The time of the last decrease. Requests that were sent earlier say nothing about the new value.
     decreased: Instant,
     grows_from: Instant,
+    quota_pause: Duration,
 }
 
 /// The responses to the requests that were sent with the current value.
@@ -54,6 +57,9 @@ struct Round {
     responses: u32,
     rejections: u32,
     sum_of_logarithms: f64,
+    /// The number and the total latency of all responses. A few slow requests can fill the slots and outlast each round,
+    /// so those that were sent earlier count too.
+    all: (u32, Duration),
     most_in_flight: usize,
     had_waiting: bool,
 }
@@ -65,6 +71,7 @@ impl Round {
             responses: 0,
             rejections: 0,
             sum_of_logarithms: 0.0,
+            all: (0, Duration::ZERO),
             most_in_flight: 0,
             had_waiting: false,
         }
@@ -86,6 +93,7 @@ impl Limit {
             base: Duration::ZERO,
             decreased: now,
             grows_from: now,
+            quota_pause: Duration::ZERO,
         }
     }
 
@@ -122,7 +130,8 @@ impl Limit {
         self.target = self.value;
         self.round.rejections += 1;
         if is_quota {
-            self.decrease(4.0 / 3.0, QUOTA_PAUSE);
+            let pause = self.next_quota_pause();
+            self.decrease(4.0 / 3.0, pause);
         } else if self.round.rejections > self.value.max(MIN_RESPONSES) / TOLERATED_REJECTIONS {
             self.decrease(4.0 / 3.0, self.pause());
         }
@@ -130,6 +139,7 @@ impl Limit {
 
     fn measure(&mut self, sent: Instant, demand: Demand) {
         let round = &mut self.round;
+        round.all = (round.all.0 + 1, round.all.1 + sent.elapsed());
         if sent < round.began {
             return;
         }
@@ -151,6 +161,7 @@ impl Limit {
         let slowdown = self.latency.div_duration_f64(self.base);
         // The latency of a saturated source grows as fast as the limit, and so exceeds the root of that growth.
         let tolerated = (f64::from(self.value) / f64::from(self.floor)).sqrt().clamp(1.4, 2.0);
+        let is_slow = round.all.1 / round.all.0 > Duration::from_secs(1) * self.floor / AMPLE_RATE;
         if slowdown > tolerated {
             self.decrease(slowdown, self.pause());
         } else if !round.had_waiting {
@@ -158,9 +169,20 @@ impl Limit {
             let needed = u32::try_from(2 * round.most_in_flight).unwrap_or(u32::MAX);
             self.value = needed.clamp(self.floor, self.value);
             self.target = self.value;
-        } else if Instant::now() >= self.grows_from && self.base > FAST && self.latency <= self.slowest {
+        } else if is_slow && Instant::now() >= self.grows_from && self.latency <= self.slowest {
             self.target = self.ceiling.min(2 * self.value);
         }
+    }
+
+    /// Returns the pause after HTTP 429. It doubles if the source rejects a request soon after the last pause has ended.
+    fn next_quota_pause(&mut self) -> Duration {
+        let pause = match Instant::now().checked_duration_since(self.grows_from) {
+            None => self.quota_pause,
+            Some(since) if since < QUOTA_PAUSE => 2 * self.quota_pause,
+            Some(_) => QUOTA_PAUSE,
+        };
+        self.quota_pause = pause.clamp(QUOTA_PAUSE, LONGEST_QUOTA_PAUSE);
+        self.quota_pause
     }
 
     fn pause(&self) -> Duration {

@@ -126,3 +126,26 @@ async fn r27_burst_of_queries_raises_the_limit_only_for_a_slow_source(#[case] mi
     };
     assert_eq!(join_all((0..3_000).map(in_flight)).await.into_iter().max(), Some(most));
 }
+
+/// The source rejects every request while more than 20 are in flight, as a quota of requests per minute does.
+#[tokio::test(start_paused = true)]
+async fn r27_attempts_to_pass_a_quota_become_rarer_and_end_when_it_is_lifted() {
+    let (mut limit, start) = (Limit::new(&(20..=512), LONG), Instant::now());
+    let mut rejections = Vec::new();
+    while start.elapsed() < Duration::from_hours(5) {
+        let (sent, in_flight) = (Instant::now(), limit.value());
+        advance(Duration::from_millis(500)).await;
+        for _ in 0..in_flight {
+            let has_waiting = true;
+            if in_flight > 20 && start.elapsed() < Duration::from_hours(3) {
+                limit.rejected(sent, true);
+                rejections.push(start.elapsed().as_secs() / 60);
+            } else {
+                limit.responded(sent, gate::Demand { in_flight, has_waiting });
+            }
+        }
+    }
+    rejections.dedup();
+    assert_eq!(rejections, [0, 5, 15, 35, 75, 135]);
+    assert_eq!(limit.value(), 512);
+}

@@ -137,6 +137,7 @@ fn varied(_: u64, number: u32) -> u64 {
 #[rstest]
 #[case::half_a_second(5_000, |_, _| 500)]
 #[case::cheap_and_expensive_queries(2_000, varied)]
+#[case::most_queries_are_fast(5_000, |_, number| if number % 5 == 0 { 1_000 } else { 2 })]
 #[case::latency_triples(2_000, |second, _| if second < 20 { 200 } else { 600 })]
 #[tokio::test(start_paused = true)]
 async fn r27_latency_of_a_source_does_not_limit_the_number_of_autoscalers(
@@ -220,7 +221,7 @@ async fn r27_saturated_source_gets_no_more_timeouts_than_with_a_fixed_limit(
     );
 }
 
-/// Only a rejection can show a quota above the lowest limit. Each pause of five minutes follows one.
+/// Only a rejection can show a quota above the lowest limit. Each pause follows one.
 #[rstest]
 #[case::below_the_lowest_limit(10, 0)]
 #[case::at_the_lowest_limit(20, 1)]
