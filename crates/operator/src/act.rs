@@ -117,13 +117,13 @@ fn max_queue_wait(decision: &Decision) -> Duration {
     }
 }
 
-fn attempt(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas)) -> ScaleAttempt {
+fn attempt(Decided { decision, seen, .. }: &Decided, (from, to): (Replicas, Replicas), at: Timestamp) -> ScaleAttempt {
     ScaleAttempt {
         target_uid: seen.target.uid.clone(),
         taken_from: seen.target.applied_by.clone(),
         from,
         to,
-        at: seen.now,
+        at,
         why: explain::why(decision, to),
         line: explain::change(decision, to),
         cause: explain::decider(decision),
@@ -138,17 +138,16 @@ async fn write(
     context: &Context,
     autoscaler: &mut Autoscaler,
     decided: &Decided,
-    change: (Replicas, Replicas),
+    (from, to): (Replicas, Replicas),
 ) -> Effect {
-    let (target, attempt) = (&decided.seen.target, attempt(decided, change));
     if autoscaler.has_members() || autoscaler.snapshot.terminating {
         return Effect::Held;
     }
     let retries = &context.targets.retries;
-    if let Err(denied) = autoscaler.memory.denied_write.check(&attempt.to, retries) {
+    if let Err(denied) = autoscaler.memory.denied_write.check(&to, retries) {
         return Effect::Failed(denied);
     }
-    let priority = priority(autoscaler, &attempt);
+    let priority = priority(autoscaler, from, to);
     let before = autoscaler.queue_entry.waited;
     let Some(placed) = queueing::wait(context, autoscaler, priority).await else {
         return Effect::Queued;
@@ -161,8 +160,8 @@ async fn write(
         return Effect::Superseded;
     }
     // Add the time spent in the queue, because cooldowns and policy periods start at the write, not at the decision.
-    let at = attempt.at + waited;
-    Box::pin(send(&placed, autoscaler, target, ScaleAttempt { at, ..attempt })).await
+    let attempt = attempt(decided, (from, to), decided.seen.now + waited);
+    Box::pin(send(&placed, autoscaler, &decided.seen.target, attempt)).await
 }
 
 /// Returns whether another autoscaler scales the target. One may have appeared while the write was queued (R22).
@@ -175,7 +174,7 @@ async fn has_conflict(context: &Context, snapshot: &Snapshot) -> bool {
     )
 }
 
-fn priority(autoscaler: &Autoscaler, &ScaleAttempt { from, to, .. }: &ScaleAttempt) -> Priority {
+fn priority(autoscaler: &Autoscaler, from: Replicas, to: Replicas) -> Priority {
     if to < from {
         return Priority::ScaleDown;
     }

@@ -20,12 +20,21 @@ use crate::throttle::Permit;
 const ATTEMPTS: usize = 3;
 
 /// Runs all four steps. A write that has begun is finished and reported, even if leadership ends.
-async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &CancellationToken) -> EvaluationOutcome {
+async fn reconcile(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    first: Permit,
+    stop: &CancellationToken,
+) -> EvaluationOutcome {
+    let mut first = Some(first);
     // The last evaluation has already reported any earlier write that it confirmed.
     autoscaler.memory.confirmed = None;
     for attempt in 1..=ATTEMPTS {
         // Steps 1 and 2 use the newest spec, and a permit that limits the concurrent queries.
-        let permit = permit(context, autoscaler).await;
+        let permit = match first.take() {
+            Some(first) => first,
+            None => permit(context, autoscaler).await,
+        };
         autoscaler.catch_up();
         let steps = Box::pin(async {
             // 1. Observe the target's replicas. A missing target or an invalid spec blocks the evaluation.
@@ -43,7 +52,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
                 Ok(seen) => evaluate(context, autoscaler, seen, stop).await,
             }
         });
-        let Some(evaluated) = permit.hold(steps, context.conflicts.completed()).await else {
+        let Some(evaluated) = permit.hold(steps, Box::pin(context.conflicts.completed())).await else {
             return EvaluationOutcome::Abandoned;
         };
 
@@ -66,7 +75,7 @@ async fn reconcile(context: &Context, autoscaler: &mut Autoscaler, stop: &Cancel
 
 /// Waits for a permit, which limits the number of concurrent evaluations. An autoscaler with `spec.membership` needs
 /// none, because its membership checks must not be delayed (M2).
-async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
+pub(crate) async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
     if autoscaler.has_members() {
         return Permit::default();
     }
@@ -80,10 +89,10 @@ async fn permit(context: &Context, autoscaler: &mut Autoscaler) -> Permit {
 }
 
 /// The kind of work that is due.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum Turn {
-    /// An evaluation.
-    Evaluate,
+    /// An evaluation, with its permit. Thousands can wait for one, so they do that before their future is allocated.
+    Evaluate(Permit),
     /// A membership check between two evaluations.
     CheckMembers,
     /// The delayed write of `status.observedGeneration`.
@@ -103,7 +112,7 @@ pub(crate) async fn take_turn(
         .then(|| context.through(context.guard.for_members()));
     let context = for_members.as_deref().unwrap_or(context);
     match turn {
-        Turn::Evaluate => reconcile(context, autoscaler, stop).await,
+        Turn::Evaluate(permit) => reconcile(context, autoscaler, permit, stop).await,
         Turn::CheckMembers => {
             Box::pin(run_membership_check(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
@@ -112,5 +121,46 @@ pub(crate) async fn take_turn(
             Box::pin(report_generation(context, autoscaler)).await;
             EvaluationOutcome::Unchanged
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::api_server::scripted::ScriptedServer;
+    use crate::throttle;
+    use crate::workload::scale_target::Targets;
+
+    #[tokio::test(start_paused = true)]
+    async fn r31_stored_summary_reports_evaluations_that_keep_waiting_for_a_permit() {
+        let server = ScriptedServer::default();
+        let mut context = server.context();
+        let (guard, clock) = (context.guard.clone(), context.clock.clone());
+        context.targets = Targets::new(server.client(), guard, clock, None, CancellationToken::new()).into();
+        let metadata = json!({"name": "web", "namespace": "default", "uid": "1", "resourceVersion": "1"});
+        let target = json!({
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata,
+            "spec": {"replicas": 1}, "status": {"readyReplicas": 1},
+        });
+        server.serve_kinds("apps/v1", &[("deployments", "Deployment")]);
+        server.serve_list("/apis/apps/v1/deployments", &[target]);
+        server.put("web", "Deployment", &json!({"mode": "DryRun"}));
+        let (mut autoscaler, _newest) = server.resume("web", 1, &context.clock);
+        let mut reported = Vec::new();
+        for seconds in [50, 0, 10, 50, 50, 50, 10] {
+            tokio::time::sleep(Duration::from_mins(2)).await;
+            let until = context.clock.boot().plus(autoscaler.interval());
+            autoscaler.queue_entry.renew(until);
+            autoscaler.queue_entry.throttled = Duration::from_secs(seconds);
+            let turn = Turn::Evaluate(Permit::default());
+            take_turn(&context, &mut autoscaler, turn, &CancellationToken::new()).await;
+            let summary = server.object("web")["status"]["summary"].to_string();
+            reported.push(summary.contains(throttle::NOTE));
+        }
+        assert_eq!(reported, [false, false, false, false, true, true, false]);
     }
 }

@@ -11,6 +11,7 @@ use autoscaler_api::conditions::reason;
 use autoscaler_api::status::Summary;
 use autoscaler_core::decision::MetricStep;
 use autoscaler_core::{Cause, Replicas, explain};
+use futures::FutureExt;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -34,20 +35,22 @@ use status::ConditionChange;
 /// objects, and fails a release if it finds the autoscaler current just before it sees the target's new replicas (R21).
 const GENERATION_DELAY: Duration = Duration::from_secs(2);
 
-/// Reports an evaluation and returns its outcome. Drops `acted` before it writes the status and events. That saves
-/// memory, because thousands of autoscalers may wait for the API server at once.
-pub(crate) async fn report(context: &Context, autoscaler: &mut Autoscaler, acted: Acted) -> EvaluationOutcome {
+/// Reports an evaluation and returns its outcome. Only the writes of the status and events are in the future, which does
+/// not keep `acted`. That saves memory, because thousands of autoscalers may wait for the API server at once.
+#[expect(clippy::needless_pass_by_value, reason = "the caller must not keep it either")]
+pub(crate) fn report(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    acted: Acted,
+) -> impl Future<Output = EvaluationOutcome> {
     let outcome = outcome(&acted);
-    let now = acted.at();
     if grace::withhold(autoscaler, &acted) {
         gauge(context, autoscaler, &acted, &autoscaler.status.newest().conditions);
         note_membership_check(context, autoscaler);
     } else {
         note_evaluation(context, autoscaler, &acted);
     }
-    drop(acted);
-    deliver(context, autoscaler, now).await;
-    outcome
+    deliver(context, autoscaler, acted.at()).map(move |()| outcome)
 }
 
 /// Reports a membership check that ran between two evaluations.

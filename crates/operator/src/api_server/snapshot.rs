@@ -31,8 +31,8 @@ pub(crate) struct Snapshot {
     pub requests: Requests,
     /// The parsed spec, or the reason why it is invalid.
     pub parsed: Result<CachedSpec, SpecError>,
-    /// The scale target. It may be available even if the rest of the spec is invalid.
-    pub reference: Option<ScaleTargetRef>,
+    /// The scale target of an invalid spec, if that part can be read.
+    lone_reference: Option<Box<ScaleTargetRef>>,
     /// Whether part of the stored status could not be parsed.
     pub is_status_lost: bool,
     status: Option<Box<Status>>,
@@ -62,8 +62,12 @@ impl Snapshot {
             deleted: metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
             requests: Requests::from_annotations(object),
+            lone_reference: if parsed.spec.is_ok() {
+                None
+            } else {
+                parsed.reference.map(Box::new)
+            },
             parsed: parsed.spec.map(|spec| CachedSpec::new(spec, &object.data["spec"])),
-            reference: parsed.reference,
             is_status_lost: parsed.status_error.is_some(),
             status: parsed.status.map(Box::new),
         })
@@ -79,6 +83,12 @@ impl Snapshot {
     /// Returns the spec, if it could be parsed.
     pub(crate) fn spec(&self) -> Option<&CachedSpec> {
         self.parsed.as_ref().ok()
+    }
+
+    /// Returns the scale target. It may be available even if the rest of the spec is invalid.
+    pub(crate) fn reference(&self) -> Option<&ScaleTargetRef> {
+        let parsed = self.spec().map(|spec| &spec.scale_target_ref);
+        parsed.or(self.lone_reference.as_deref())
     }
 
     /// Returns whether the user asks for the same thing in both revisions. Compares the generation, the deletion state,

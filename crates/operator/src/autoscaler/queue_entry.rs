@@ -21,6 +21,8 @@ pub(crate) struct QueueEntry {
     pub waited: Duration,
     /// The part of `waited` that was spent waiting for permission to start the evaluation (R31).
     pub throttled: Duration,
+    /// The same for the evaluation before.
+    throttled_before: Duration,
     /// The token that cancels this autoscaler's waits in the API request queue.
     pub stop: CancellationToken,
 }
@@ -28,7 +30,7 @@ pub(crate) struct QueueEntry {
 impl QueueEntry {
     /// Resets the entry for a new evaluation that may wait until `until`.
     pub(crate) fn renew(&mut self, until: BootTime) {
-        self.inherited = self.since.take();
+        (self.inherited, self.throttled_before) = (self.since.take(), self.throttled);
         (self.until, self.waited, self.throttled) = (Some(until), Duration::ZERO, Duration::ZERO);
     }
 
@@ -41,6 +43,12 @@ impl QueueEntry {
     /// Adds to the waiting time, in whole milliseconds like the history's timestamps.
     pub(crate) fn add_wait(&mut self, wait: Duration) {
         self.waited += Duration::from_millis(wait.as_millis().try_into().unwrap_or(0));
+    }
+
+    /// Returns whether two evaluations in a row have waited longer than `interval` to start. A single wait is normal
+    /// after a leader starts.
+    pub(crate) fn is_held_up(&self, interval: Duration) -> bool {
+        self.throttled.min(self.throttled_before) > interval
     }
 
     /// Returns the time when the autoscaler began to wait, if it is waiting.

@@ -25,7 +25,7 @@ use crate::context::Context;
 use crate::controller::liveness::Deadline;
 use crate::evaluate::blocked::Blocked;
 use crate::own_metrics::EvaluationOutcome;
-use crate::reconcile::{Turn, take_turn};
+use crate::reconcile::{Turn, permit, take_turn};
 use crate::report::delivery::flush;
 use crate::report::{name, report};
 use crate::scrape_phases::{MIN_INTERVAL, TimedQuery, Timing};
@@ -141,7 +141,8 @@ impl<'a> Worker<'a> {
                 .min(began.plus(self.autoscaler.interval()));
             self.autoscaler.queue_entry.renew(until);
             let began_at = self.autoscaler.now(clock);
-            let outcome = self.take(Turn::Evaluate).await;
+            let permit = permit(self.context, self.autoscaler).await;
+            let outcome = self.take(Turn::Evaluate(permit)).await;
             let took = clock
                 .boot()
                 .since(began)
@@ -183,7 +184,7 @@ impl<'a> Worker<'a> {
         let now = self.autoscaler.now(&self.context.clock);
         let blocked = Acted::Blocked(Blocked::new(reason::INTERNAL_ERROR, message, now));
         // Catch panics again, because the reporting code may be what panicked.
-        let report = AssertUnwindSafe(report(self.context, self.autoscaler, blocked)).catch_unwind();
+        let report = AssertUnwindSafe(async { report(self.context, self.autoscaler, blocked).await }).catch_unwind();
         drop(report.await);
     }
 

@@ -22,6 +22,7 @@ use crate::evaluate::query_deadline::QueryDeadline;
 use crate::evaluate::seen::Seen;
 use crate::forecasts::{Request, Unavailable};
 use crate::membership::reconcile::poll_members_while;
+use crate::throttle;
 
 /// Reads the metrics and decides on a replica count, without changing it. Returns `None` if leadership ends first, which
 /// cancels `stop`.
@@ -83,6 +84,9 @@ pub(super) async fn evaluate(
         seen.spec
             .flaws
             .extend(autoscaler.snapshot.requests.invalid_pause_message());
+    }
+    if autoscaler.queue_entry.is_held_up(seen.spec.interval) {
+        seen.spec.notes.push(throttle::NOTE.to_owned());
     }
     let fight = match check_fight(outcome.decision.trail.fight, &seen, autoscaler) {
         Ok(fight) => fight,

@@ -38,7 +38,7 @@ impl LastEvaluation {
     /// names one.
     pub(crate) fn set(&mut self, snapshot: &Snapshot, intent: Intent) {
         self.intent = Some(intent);
-        if let Some(reference) = &snapshot.reference {
+        if let Some(reference) = snapshot.reference() {
             self.reference = Some(Box::new(reference.clone()));
         }
     }

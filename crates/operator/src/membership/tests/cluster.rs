@@ -29,6 +29,7 @@ use crate::membership::reconcile::{poll_members_while, run_membership_check};
 use crate::membership::state::CurrentOperation;
 use crate::reconcile::{Turn, take_turn};
 use crate::report::report;
+use crate::throttle::Permit;
 
 /// The fixture for the tests of membership operations.
 pub(super) struct TestCluster {
@@ -174,7 +175,7 @@ impl TestCluster {
 
     /// Runs a full evaluation with the real spec, without an injected decision.
     pub(super) async fn evaluate(&mut self) {
-        let (turn, stop) = (Turn::Evaluate, CancellationToken::new());
+        let (turn, stop) = (Turn::Evaluate(Permit::default()), CancellationToken::new());
         take_turn(&self.context, &mut self.autoscaler, turn, &stop).await;
     }
 

@@ -14,6 +14,8 @@ use autoscaler_core::reading::ReadingClass;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
+use crate::throttle;
+
 /// Returns the time up to which a stored status is old enough that a changed value or message is worth a write. That
 /// age grows with the longest wait in the API request queue, so that these writes leave room for the others.
 pub(crate) fn refresh_before(now: Timestamp, longest_wait: Duration) -> Timestamp {
@@ -29,7 +31,12 @@ pub(crate) fn is_worth_writing(stored: &Status, next: &Status, old: Timestamp) -
             && (any_value_moved(&stored.current_metrics, &next.current_metrics)
                 || stored.replica_cap != next.replica_cap
                 || has_operation_moved(stored, next)
+                || is_held_up(stored) != is_held_up(next)
                 || any_problem_reworded(stored, next)))
+}
+
+fn is_held_up(status: &Status) -> bool {
+    status.summary.as_ref().is_some_and(|it| it.contains(throttle::NOTE))
 }
 
 /// Returns the status without the fields whose change alone is not worth a write. Every other field triggers one.
