@@ -115,7 +115,7 @@ async fn stop(operator: Operator) -> Result<()> {
     Ok(())
 }
 
-/// Waits until a condition is true for so many autoscalers. It asks the API server, because `/metrics` would add to the
+/// Waits until a condition is true for `count` autoscalers. It asks the API server, because `/metrics` would add to the
 /// operator's cost.
 async fn wait_for(setup: &Setup, scope: &str, condition: &str, count: u32) {
     let path = format!(r#"--output=jsonpath={{.items[*].status.conditions[?(@.type=="{condition}")].status}}"#);

@@ -17,8 +17,8 @@ use super::table::Cost;
 use crate::cluster::{install, send};
 use crate::contender::Contender;
 
-/// Runs a command, and ends its standard error with its peak memory in KiB and its CPU seconds. GNU time has only
-/// hundredths of a second, and Bash has no memory.
+/// Runs a command, and appends its peak memory in KiB and its CPU seconds to standard error. It uses both timers, because
+/// GNU time reports only hundredths of a second, and that of Bash reports no memory.
 const TIMED: &str = r#"TIMEFORMAT='%3U %3S'; time command time --quiet --format=%M "$@""#;
 
 #[derive(Debug)]
