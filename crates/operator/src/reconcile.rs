@@ -132,7 +132,7 @@ mod tests {
 
     use super::*;
     use crate::api_server::scripted::ScriptedServer;
-    use crate::throttle;
+    use crate::autoscaler::queue_entry::HELD_UP;
     use crate::workload::scale_target::Targets;
 
     #[tokio::test(start_paused = true)]
@@ -159,7 +159,7 @@ mod tests {
             let turn = Turn::Evaluate(Permit::default());
             take_turn(&context, &mut autoscaler, turn, &CancellationToken::new()).await;
             let summary = server.object("web")["status"]["summary"].to_string();
-            reported.push(summary.contains(throttle::NOTE));
+            reported.push(summary.contains(HELD_UP));
         }
         assert_eq!(reported, [false, false, false, false, true, true, false]);
     }

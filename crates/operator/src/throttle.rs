@@ -21,11 +21,6 @@ const PERMITS: usize = 512;
 /// would then use memory, and time out while they wait for it.
 const STALL: Duration = Duration::from_secs(1);
 
-/// The note in the summary while evaluations wait here for longer than their interval. Their queries do not time out, so
-/// nothing else in the status shows that the source is saturated.
-pub(crate) const NOTE: &str = "evaluations have to wait for others for more than an interval, because the source is \
-    saturated or the operator is short of CPU; add capacity, or raise intervalSeconds";
-
 /// The limits on starting evaluations, one for each source.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<HashMap<String, Arc<Limit>>>);

@@ -7,6 +7,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::clock::BootTime;
 
+/// The note in the summary while evaluations wait to start for longer than their interval. Their queries do not time out,
+/// so nothing else in the status shows that the source is saturated (R31).
+pub(crate) const HELD_UP: &str = "evaluations have to wait for others for more than an interval, because the source is \
+    saturated or the operator is short of CPU; add capacity, or raise intervalSeconds";
+
 /// The waiting times and the deadline of an autoscaler in the queue to the API server.
 #[derive(Debug, Default)]
 pub(crate) struct QueueEntry {

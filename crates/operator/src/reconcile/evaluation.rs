@@ -12,6 +12,7 @@ use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::autoscaler::Autoscaler;
+use crate::autoscaler::queue_entry::HELD_UP;
 use crate::busy_pods::evaluate::find_busy_pods;
 use crate::context::Context;
 use crate::evaluate::blocked::Blocked;
@@ -22,7 +23,6 @@ use crate::evaluate::query_deadline::QueryDeadline;
 use crate::evaluate::seen::Seen;
 use crate::forecasts::{Request, Unavailable};
 use crate::membership::reconcile::poll_members_while;
-use crate::throttle;
 
 /// Reads the metrics and decides on a replica count, without changing it. Returns `None` if leadership ends first, which
 /// cancels `stop`.
@@ -86,7 +86,7 @@ pub(super) async fn evaluate(
             .extend(autoscaler.snapshot.requests.invalid_pause_message());
     }
     if autoscaler.queue_entry.is_held_up(seen.spec.interval) {
-        seen.spec.notes.push(throttle::NOTE.to_owned());
+        seen.spec.notes.push(HELD_UP.to_owned());
     }
     let fight = match check_fight(outcome.decision.trail.fight, &seen, autoscaler) {
         Ok(fight) => fight,

@@ -14,7 +14,7 @@ use autoscaler_core::reading::ReadingClass;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-use crate::throttle;
+use crate::autoscaler::queue_entry::HELD_UP;
 
 /// Returns the time up to which a stored status is old enough that a changed value or message is worth a write. That
 /// age grows with the longest wait in the API request queue, so that these writes leave room for the others.
@@ -36,7 +36,7 @@ pub(crate) fn is_worth_writing(stored: &Status, next: &Status, old: Timestamp) -
 }
 
 fn is_held_up(status: &Status) -> bool {
-    status.summary.as_ref().is_some_and(|it| it.contains(throttle::NOTE))
+    status.summary.as_ref().is_some_and(|it| it.contains(HELD_UP))
 }
 
 /// Returns the status without the fields whose change alone is not worth a write. Every other field triggers one.
