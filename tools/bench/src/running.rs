@@ -73,12 +73,18 @@ pub(crate) fn hpa_controller(cluster: &Cluster) -> Result<Process> {
     Ok(Process::spawn(&spec)?)
 }
 
-/// Starts one operator replica with one worker thread, as the shipped limit of one CPU would give it.
+/// Starts one operator replica.
 pub(crate) fn operator(cluster: &Cluster, program: &Path, identity: &str) -> Result<Operator> {
-    let spec = ProcessSpec::new(identity, program, cluster.file(&format!("{identity}.log")))
-        .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()))
-        .args(["--prometheus-url", &cluster.source_url()])
+    let spec = operator_spec(program, identity, &cluster.kubeconfig(), &cluster.source_url());
+    Ok(Operator::spawn(spec)?)
+}
+
+/// Describes an operator with one worker thread, as the shipped limit of one CPU would give it.
+pub(crate) fn operator_spec(program: &Path, identity: &str, kubeconfig: &Path, source: &str) -> ProcessSpec {
+    ProcessSpec::new(identity, program, kubeconfig.with_file_name(format!("{identity}.log")))
+        .arg(format!("--kubeconfig={}", kubeconfig.display()))
+        .args(["--prometheus-url", source])
+        .args(["--lease-namespace", OPERATOR, "--identity", identity])
         .env("EXPORT_VALUES", "true")
-        .args(["--lease-namespace", OPERATOR, "--identity", identity]);
-    Ok(Operator::spawn(spec.env("TOKIO_WORKER_THREADS", "1"))?)
+        .env("TOKIO_WORKER_THREADS", "1")
 }

@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
 use autoscaler_testkit::operator::Operator;
-use autoscaler_testkit::process::ProcessSpec;
 use autoscaler_testkit::wait::{DEADLINE, eventually_slowly};
 use serde_json::json;
 
@@ -16,6 +15,7 @@ use super::inputs::{FORECASTS, Service};
 use super::setup::Setup;
 use super::table::{Cost, Table};
 use crate::cluster::OPERATOR;
+use crate::running::operator_spec;
 use crate::usage::Usage;
 
 /// The members of the small StatefulSet.
@@ -92,19 +92,15 @@ pub(super) async fn membership(setup: &Setup, table: &mut Table) -> Result<()> {
     Ok(())
 }
 
-/// Starts an operator with one worker thread, as the shipped limit of one CPU would give it.
+/// Starts an operator that allows an interval of one second.
 fn spawn(setup: &Setup, namespace: Option<&str>) -> Result<Operator> {
-    let spec = ProcessSpec::new("operator", &setup.operator, setup.directory().join("operator.log"))
-        .arg(format!("--kubeconfig={}", setup.operator_kubeconfig().display()))
-        .args(["--prometheus-url", &setup.prometheus.url()])
-        .args(["--lease-namespace", OPERATOR, "--identity", "operator"])
+    let (kubeconfig, source) = (setup.operator_kubeconfig(), setup.prometheus.url());
+    let spec = operator_spec(&setup.operator, "operator", &kubeconfig, &source)
         .args(namespace.map(|name| format!("--namespace={name}")))
         .env("MIN_INTERVAL", "1")
         // A busy machine must not cost the operator its Lease.
         .env("LEASE_DURATION", "600")
-        .env("API_TIMEOUT", "60")
-        .env("EXPORT_VALUES", "true")
-        .env("TOKIO_WORKER_THREADS", "1");
+        .env("API_TIMEOUT", "60");
     Ok(Operator::spawn(spec)?)
 }
 
