@@ -20,7 +20,7 @@ use autoscaler_core::{Failure, FailureClass};
 use tokio::time::{Instant, timeout_at};
 
 use self::gate::{Gate, Pass};
-use self::limit::Limit;
+use self::limit::{Demand, Limit};
 use crate::single_flight::Pending;
 
 /// The minimum time that a request must have been in flight for its query to count as slow. A request that is cancelled
@@ -60,6 +60,7 @@ struct Unanswered {
 pub struct Slot<'a> {
     slots: &'a Slots,
     query: u64,
+    queued: Instant,
     sent: Instant,
     ending: Ending,
     has_failed_before: bool,
@@ -101,6 +102,7 @@ impl Slots {
             None
         };
         Slot {
+            queued: Instant::now(),
             _among_all: self.all.enter(queue, place).await,
             _among_laggards: among_laggards,
             has_failed_before: failure.is_some(),
@@ -178,7 +180,10 @@ impl Slot<'_> {
 
 impl Drop for Slot<'_> {
     fn drop(&mut self) {
-        let demand = self.slots.all.demand();
+        let demand = Demand {
+            in_flight: self.slots.all.admitted(),
+            wait: self.sent - self.queued,
+        };
         let mut state = self.slots.lock();
         match self.ending {
             Ending::Timeout if self.sent.elapsed() < MIN_SLOW_TIME => return,

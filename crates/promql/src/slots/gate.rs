@@ -33,13 +33,6 @@ pub(super) struct Pass<'a> {
     key: Key,
 }
 
-/// The use of a gate.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Demand {
-    pub(super) in_flight: usize,
-    pub(super) has_waiting: bool,
-}
-
 impl Gate {
     pub(super) fn new(capacity: usize) -> Self {
         Self(Mutex::new(State {
@@ -70,12 +63,8 @@ impl Gate {
         state.admit();
     }
 
-    pub(super) fn demand(&self) -> Demand {
-        let state = self.lock();
-        Demand {
-            in_flight: state.admitted,
-            has_waiting: !state.waiting.is_empty(),
-        }
+    pub(super) fn admitted(&self) -> usize {
+        self.lock().admitted
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

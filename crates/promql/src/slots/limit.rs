@@ -13,8 +13,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::gate::Demand;
-
 /// The fewest responses of a round.
 const MIN_RESPONSES: u32 = 40;
 /// One in this many requests of a round may be rejected without HTTP 429, because gateways fail occasionally.
@@ -22,12 +20,22 @@ const TOLERATED_REJECTIONS: u32 = 20;
 /// The limit does not grow if its lowest value carries this many requests a second, because each further connection
 /// takes about 40 kB.
 const AMPLE_RATE: u32 = 1_000;
+/// A shorter wait for a slot does not count, because evaluations start in small bursts.
+const HARMLESS_WAIT: Duration = Duration::from_millis(250);
 /// After a decrease, the limit does not grow for this many latencies, so that few requests test a saturated source.
 const PAUSE_LATENCIES: u32 = 10;
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// The pause after HTTP 429. It is longer, because each attempt to pass a quota costs requests.
 const QUOTA_PAUSE: Duration = Duration::from_mins(5);
 const LONGEST_QUOTA_PAUSE: Duration = Duration::from_hours(1);
+
+/// The use of the slots, as one request has found it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Demand {
+    pub(super) in_flight: usize,
+    /// How long the request has waited for its slot.
+    pub(super) wait: Duration,
+}
 
 /// The limit on the concurrent requests to one source.
 #[derive(Debug)]
@@ -146,7 +154,7 @@ impl Limit {
         round.responses += 1;
         round.sum_of_logarithms += sent.elapsed().max(Duration::from_micros(1)).as_secs_f64().ln();
         round.most_in_flight = round.most_in_flight.max(demand.in_flight);
-        round.had_waiting |= demand.has_waiting;
+        round.had_waiting |= demand.wait > HARMLESS_WAIT;
         if round.responses >= self.value.max(MIN_RESPONSES) {
             self.end_round();
         }

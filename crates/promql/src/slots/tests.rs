@@ -112,19 +112,27 @@ async fn r27_probes_go_first_and_then_a_query_that_got_no_slot_last_time() {
 }
 
 #[rstest]
-#[case::fast(15, 20)]
-#[case::slow(25, 512)]
+#[case::fast(3_000, 15, 20)]
+#[case::slow(3_000, 25, 512)]
+#[case::small_burst(200, 25, 20)]
 #[tokio::test(start_paused = true)]
-async fn r27_burst_of_queries_raises_the_limit_only_for_a_slow_source(#[case] milliseconds: u64, #[case] most: usize) {
+async fn r27_limit_grows_only_if_queries_wait_long_for_a_slow_source(
+    #[case] queries: u32,
+    #[case] milliseconds: u64,
+    #[case] most: usize,
+) {
     let slots = Slots::new(&(20..=512), LONG);
     let in_flight = async |query| {
         let slot = slots.acquire("shop", query, false).await;
-        let in_flight = slots.all.demand().in_flight;
+        let in_flight = slots.all.admitted();
         sleep(Duration::from_millis(milliseconds)).await;
         slot.end(None);
         in_flight
     };
-    assert_eq!(join_all((0..3_000).map(in_flight)).await.into_iter().max(), Some(most));
+    assert_eq!(
+        join_all((0..queries).map(in_flight)).await.into_iter().max(),
+        Some(most)
+    );
 }
 
 /// The source rejects every request while more than 20 are in flight, as a quota of requests per minute does.
@@ -136,12 +144,11 @@ async fn r27_attempts_to_pass_a_quota_become_rarer_and_end_when_it_is_lifted() {
         let (sent, in_flight) = (Instant::now(), limit.value());
         advance(Duration::from_millis(500)).await;
         for _ in 0..in_flight {
-            let has_waiting = true;
             if in_flight > 20 && start.elapsed() < Duration::from_hours(3) {
                 limit.rejected(sent, true);
                 rejections.push(start.elapsed().as_secs() / 60);
             } else {
-                limit.responded(sent, gate::Demand { in_flight, has_waiting });
+                limit.responded(sent, Demand { in_flight, wait: LONG });
             }
         }
     }
