@@ -31,7 +31,7 @@
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
-//! | `corrected` | if samples are late, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |
+//! | `corrected` | if samples are late or have a gap, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
 //! | `never_seen.rs` | for a query with a default value, until it has had series | which selectors have series, or had some (6 h) | holds while no metric has had any |
 //! | `mean.rs` | before a scale-down on a mean with `averageValue` | whether the target's pods have their own series | if so, holds |

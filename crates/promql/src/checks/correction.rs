@@ -7,6 +7,7 @@ use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
+use super::facts::Range;
 use super::selected::Selected;
 use super::{ProbeContext, Store, Supplier};
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
@@ -14,14 +15,21 @@ use crate::response::QueryResult;
 
 /// Evaluates the query at the time of its newest samples, if they arrive late, and returns that value. The value replaces
 /// a smaller result, or any result if the query divides or subtracts. Blocks scaling down if the value is unknown.
+///
+/// It also repeats a query whose ranges have a gap. A source that resumes responds before it scrapes, so the probes can
+/// accept samples that the first result lacked.
 pub(super) async fn for_delay<S: Store>(
     store: &S,
     plan: &QueryPlan,
     selectors: &[Selected<'_, S::Scope>],
     checked: &mut Measured,
 ) -> Option<Quantity> {
-    let latest = selectors.iter().max_by_key(|selected| selected.delay);
-    let latest = latest.filter(|selected| !selected.delay.is_zero())?;
+    let latest = selectors.iter().max_by_key(|selected| selected.delay)?;
+    let has_gap = |selected: &Selected<'_, S::Scope>| selected.range.as_ref().is_ok_and(Range::has_gap);
+    let is_late = !latest.delay.is_zero();
+    if !is_late && !selectors.iter().any(has_gap) {
+        return None;
+    }
     let selector = latest.leaf.name();
     let age = latest.age().unwrap_or_default();
     let correction = Correction {
@@ -54,7 +62,9 @@ pub(super) async fn for_delay<S: Store>(
     }
     if (may_lower || at_newest > *value) && differ(at_newest, *value) {
         let result = Some(std::mem::replace(value, at_newest));
-        checked.causes.push(Cause::LateSamples { selector, age, result });
+        if is_late {
+            checked.causes.push(Cause::LateSamples { selector, age, result });
+        }
     }
     Some(at_newest)
 }

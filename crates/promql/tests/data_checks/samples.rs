@@ -81,6 +81,22 @@ async fn r2_query_is_evaluated_at_the_newest_sample_if_samples_are_late() {
     assert_eq!(outcome(&absent), "Missing LateSamples");
 }
 
+/// The earlier ranges have gaps too, so the number of samples does not show that this one is incomplete.
+#[tokio::test]
+async fn r2_result_from_before_the_first_scrape_after_a_gap_is_replaced() {
+    let source = Store::default().pod("web-0", (9, 2)).pod("web-0", (1, NOW));
+    let (source, context) = (source.start().await, context("web", 1));
+    let text = "sum(rate(requests[5m]))";
+    let current = source.check(text, &context).await;
+    assert_eq!(outcome(&current), "Fresh", "{current:?}");
+
+    let (value, evidence) = ("50".parse().unwrap(), Evidence::Unprobed);
+    let (query, early) = (PlannedQuery::new(text, None), Reading::Fresh { value, evidence });
+    let checked = source.client.probe(&query, early.into(), &context, deadline()).await;
+    let expected = current.reading.value().unwrap().as_f64();
+    assert!(expected > 70.0 && is_about(&checked, expected), "{checked:?}");
+}
+
 #[tokio::test]
 async fn r2a_lagging_series_count_as_ended_only_after_a_scale_down() {
     let source = Store::default()
