@@ -82,6 +82,28 @@ async fn r30_shared_query_gives_the_same_readings_as_separate_queries() {
 }
 
 #[tokio::test]
+async fn r2_shared_query_whose_ranges_have_a_gap_is_repeated_once_for_all() {
+    let mut options = PrometheusOptions::default();
+    for service in ["cart", "search"] {
+        let series = format!(r#"requests{{namespace="shop",service="{service}"}}"#);
+        options = options.with_history(series, Duration::from_mins(6), STEP, |age| age.as_secs_f64());
+    }
+    let server = Server::start(options).await.unwrap();
+    let proxy = FaultProxy::start(server.address());
+    let client = Prometheus::new(SourceConfig::new(proxy.url())).unwrap();
+    let text = "sum by (namespace, service) (rate(requests[2m]))";
+    let commented = format!("{text} # for each second");
+    for service in ["cart", "search"] {
+        assert_eq!(
+            probed(&client, &picking(&commented, "service", service), service).await,
+            "Fresh"
+        );
+    }
+    let queries = proxy.queries();
+    assert_eq!(queries.iter().filter(|it| it.contains(text)).count(), 2, "{queries:#?}");
+}
+
+#[tokio::test]
 async fn r30_probe_covers_all_series_if_the_selecting_label_comes_from_relabelling() {
     let server = server().await;
     let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();

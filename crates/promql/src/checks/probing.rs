@@ -442,10 +442,12 @@ impl Store for Probes<'_> {
     async fn corrected(&self, correction: &Correction<'_>) -> Result<QueryResult, Failure> {
         let unwritten =
             || Failure::of(FailureClass::Internal).because("the operator cannot rewrite the query for late samples");
-        let (text, own) = (
-            self.query.corrected(correction).ok_or_else(unwritten)?.into(),
-            self.own_series,
-        );
+        let mut text = self.query.corrected(correction).ok_or_else(unwritten)?;
+        if text == self.query.text() {
+            // Otherwise a shared query would get its own cached response. The query may end with a comment.
+            text = format!("({text}\n)");
+        }
+        let (text, own) = (text.into(), self.own_series);
         let pending = self
             .prometheus
             .fetch_picked(RequestKind::Probe, self.query, &text, own, self.deadline);
