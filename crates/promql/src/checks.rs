@@ -7,8 +7,8 @@
 //!
 //! The operator first sends the user's query. If its result recommends a change in either direction, [`before_change`]
 //! follows. **So before a scale-down on healthy data, each selector gets two probes: `current`, then `range`.** If its
-//! series name no pod of the target, `past_pods` follows. They repeat at each evaluation while a window or a cooldown
-//! delays the change. `dataChecks: Disabled` sends none.
+//! series name no pod of the target, `past_pods` follows, and for young series `corrected`. They repeat at each
+//! evaluation while a window or a cooldown delays the change. `dataChecks: Disabled` sends none.
 //!
 //! To *hold* is to block a scale-down; a scale-up stays possible. Most probes of the last six hours (6 h) are two
 //! requests, and the expensive one is reused for five minutes. The names are those of [`Store`], or of files.
@@ -31,7 +31,7 @@
 //! | `is_steady` | if a gauge's range is not full, or all series have ended | whether their scrape target stayed up | if so, there is no hold |
 //! | `newest_in_range` | if only a long range finds samples | the newest sample's age | stale samples block scaling |
 //! | `series_with_rate`, `without_rate` | if series may lack two samples | how many have a rate, and the others' scrape interval | holds, and names the range to write |
-//! | `corrected` | if samples are late or have a gap, or series have ended or begun | the user's query, shifted or without ended series | replaces the result |
+//! | `corrected` | if samples are late or have a gap, or series have ended or begun | the user's query: repeated, shifted or without ended series | replaces the result |
 //! | `has_scrape_targets` | if an empty or default result would count as 0 | whether the source has `up` series | without them, it does not count as 0 |
 //! | `never_seen.rs` | for a query with a default value, until it has had series | which selectors have series, or had some (6 h) | holds while no metric has had any |
 //! | `mean.rs` | before a scale-down on a mean with `averageValue` | whether the target's pods have their own series | if so, holds |

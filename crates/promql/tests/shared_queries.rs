@@ -10,6 +10,7 @@ use autoscaler_core::Quantity;
 use autoscaler_promql::{Pick, PlannedQuery, Prometheus, SourceConfig};
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
+use rstest::rstest;
 
 use common::{checked, context, outcome};
 
@@ -81,17 +82,25 @@ async fn r30_shared_query_gives_the_same_readings_as_separate_queries() {
     }
 }
 
+#[rstest]
+#[case::young_series("2m", 6, 2)]
+#[case::complete_ranges("2m", 15, 1)]
+#[case::long_range("2h", 250, 1)]
 #[tokio::test]
-async fn r2_shared_query_whose_ranges_have_a_gap_is_repeated_once_for_all() {
+async fn r2_shared_query_is_repeated_once_for_all_only_if_its_ranges_have_a_gap(
+    #[case] range: &str,
+    #[case] minutes: u64,
+    #[case] requests: usize,
+) {
     let mut options = PrometheusOptions::default();
     for service in ["cart", "search"] {
         let series = format!(r#"requests{{namespace="shop",service="{service}"}}"#);
-        options = options.with_history(series, Duration::from_mins(6), STEP, |age| age.as_secs_f64());
+        options = options.with_history(series, Duration::from_mins(minutes), STEP, |age| age.as_secs_f64());
     }
     let server = Server::start(options).await.unwrap();
     let proxy = FaultProxy::start(server.address());
     let client = Prometheus::new(SourceConfig::new(proxy.url())).unwrap();
-    let text = "sum by (namespace, service) (rate(requests[2m]))";
+    let text = format!("sum by (namespace, service) (rate(requests[{range}]))");
     let commented = format!("{text} # for each second");
     for service in ["cart", "search"] {
         assert_eq!(
@@ -100,7 +109,11 @@ async fn r2_shared_query_whose_ranges_have_a_gap_is_repeated_once_for_all() {
         );
     }
     let queries = proxy.queries();
-    assert_eq!(queries.iter().filter(|it| it.contains(text)).count(), 2, "{queries:#?}");
+    assert_eq!(
+        queries.iter().filter(|it| it.contains(&text)).count(),
+        requests,
+        "{queries:#?}"
+    );
 }
 
 #[tokio::test]

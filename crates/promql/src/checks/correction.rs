@@ -7,7 +7,6 @@ use autoscaler_core::{Cause, Evidence, Failure, Measured, Quantity, Reading};
 use futures::future::join;
 use jiff::SignedDuration;
 
-use super::facts::Range;
 use super::selected::Selected;
 use super::{ProbeContext, Store, Supplier};
 use crate::plan::{Adjustment, Correction, LOOKBACK_DELTA, QueryPlan};
@@ -25,9 +24,8 @@ pub(super) async fn for_delay<S: Store>(
     checked: &mut Measured,
 ) -> Option<Quantity> {
     let latest = selectors.iter().max_by_key(|selected| selected.delay)?;
-    let has_gap = |selected: &Selected<'_, S::Scope>| selected.range.as_ref().is_ok_and(Range::has_gap);
     let is_late = !latest.delay.is_zero();
-    if !is_late && !selectors.iter().any(has_gap) {
+    if !is_late && !selectors.iter().any(Selected::has_gap) {
         return None;
     }
     let selector = latest.leaf.name();
@@ -52,7 +50,8 @@ pub(super) async fn for_delay<S: Store>(
     let (Reading::Fresh { value, .. } | Reading::Partial { value, .. }) = &mut checked.reading else {
         return None;
     };
-    let may_lower = plan.has_inverse && corrected.reading.value().is_some();
+    // A repeated query is newer than the probes, so they have not checked it.
+    let may_lower = is_late && plan.has_inverse && corrected.reading.value().is_some();
     for (pod, amount) in corrected.amounts {
         if let Some(own) = checked.samples.as_mut().and_then(|all| all.get_mut(&pod))
             && (may_lower || amount > own.value)

@@ -100,11 +100,6 @@ impl Range {
         self.min_samples.saturating_add(1) < self.max_samples.max(self.max_samples_before)
     }
 
-    /// Returns whether every series lacks a sample, or an earlier range had a gap.
-    pub(super) fn has_gap(&self) -> bool {
-        self.max_samples < self.max_samples_before || self.follows_gap()
-    }
-
     /// Returns whether an earlier range had a gap. The counts then do not show how many samples fill a range.
     pub(super) fn follows_gap(&self) -> bool {
         self.max_samples_in_gap.saturating_add(1) < self.max_samples.max(self.max_samples_before)

@@ -147,6 +147,12 @@ impl<'a, Scope> Selected<'a, Scope> {
         self.current.series == 0 && self.leaf.range.is_some_and(is_long) && self.series_in_range() > Some(0)
     }
 
+    /// Returns whether every series lacks a sample, or an earlier range had a gap. Long ranges are not compared.
+    pub(super) fn has_gap(&self) -> bool {
+        let has_gap = |range: &Range| range.max_samples < range.max_samples_before || range.follows_gap();
+        self.leaf.range.is_some_and(is_fill_looked_at) && self.range.as_ref().is_ok_and(has_gap)
+    }
+
     /// Returns whether any series still gets samples.
     pub(super) fn has_current_series(&self) -> bool {
         self.current.series > 0 || self.is_sparse()
