@@ -252,7 +252,8 @@ async fn r22_one_commit_replaces_an_hpa_or_renames_an_autoscaler_with_prune_last
         .workload_manifest("Deployment", "web", 1)
         .replace("  replicas: 1\n", "");
     let options = ["PruneLast=true", &format!("ServerSideApply={is_server_side}")];
-    let spec = json!({"syncPolicy": {"automated": {"prune": true}, "syncOptions": options}});
+    // Self-heal would undo the last patch, and can follow a commit's sync with one of its own.
+    let spec = json!({"syncPolicy": {"automated": {"prune": true, "selfHeal": false}, "syncOptions": options}});
     let application = Application::from_manifest(env, Source::Manifests, &web, &spec).await;
     let env = &application.env;
     env.wait_replicas("Deployment", "web", 1).await;
