@@ -1,7 +1,7 @@
 # Chart values for Google Cloud Managed Service for Prometheus. Replace the words in capitals. Not run against Google.
 #
 # According to its documentation, the service does not support the `rate` of a gauge, which the autoscalers for Kafka and
-# Sidekiq in docs/guide/queue-workers.md use.
+# Sidekiq in examples/queue-systems.md use.
 prometheus:
   url: http://127.0.0.1:9090
 serviceAccount:

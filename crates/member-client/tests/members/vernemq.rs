@@ -1,5 +1,4 @@
-//! Tests the VerneMQ profile against each pitfall listed in `docs/guide/profiles.md` and at the top of
-//! `config/profiles/vernemq.yaml`.
+//! Tests the VerneMQ profile against each pitfall listed at the top of `config/profiles/vernemq.yaml`.
 
 use autoscaler_core::membership::{Effect, Fact, GateTime, Reply};
 use rstest::rstest;

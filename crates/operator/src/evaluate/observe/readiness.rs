@@ -10,7 +10,8 @@ use crate::autoscaler::memory::{Memory, ReadySource};
 use crate::workload::pods::{PodsError, TargetPod};
 use crate::workload::scale_target::TargetView;
 
-/// Returns whether the lock needs the target's pods: the target has never reported its Ready replicas, or has lost most.
+/// Returns whether the check needs the target's pods: the target has lost most Ready replicas, or has not reported any
+/// since the operator started. After a restart, that includes a kind that omits the field at 0.
 pub(super) fn must_count_pods(memory: &Memory, spec: &CompiledSpec, target: &TargetView) -> bool {
     let needs_pods = match target.ready {
         Some(ready) => memory
