@@ -15,6 +15,8 @@ spec:
     rules:
     - alert: MetricAutoscalerNoLeader
       # One alert for each installation (config/namespaced). Here `namespace` is the scrape target's label.
+      # An alert without that label means that no operator is scraped. While another installation is scraped, the
+      # alert misses one that is not.
       expr: sum by (namespace) (metric_autoscaler_leader) == 0 or absent(metric_autoscaler_leader)
       for: 3m
       labels: {severity: critical}
@@ -146,7 +148,9 @@ spec:
         runbook_url: docs/guide/operate.md#metricautoscalerapiserverfailing
     - alert: MetricAutoscalerForbidden
       # A terminating namespace rejects new events with 403. The range is shorter than `for`, so that a brief series of
-      # denials does not fire, but longer than the five minutes between retries.
+      # denials does not fire, but longer than the five minutes between retries. The alert therefore misses the denied
+      # writes of an autoscaler whose interval exceeds ten minutes. Rejected events are counted in
+      # metric_autoscaler_events_total{outcome="failed"}.
       expr: >-
         sum by (verb, resource) (increase(metric_autoscaler_api_requests_total{code="403"}[10m])
         unless metric_autoscaler_api_requests_total{verb="create", resource="events"}) > 0

@@ -146,6 +146,7 @@ spec:
     expr: json.filter(node, member.name in node)[0][member.name].num_offline
   # For a member whose pod is gone. A broker that cannot ping it drops it, and then moves its sessions during the same
   # request, but only if all other brokers are up.
+  # The clients keep their subscriptions, but lose their queued messages.
   forget:
     to: AnySurvivor
     timeoutSeconds: 60
@@ -155,6 +156,8 @@ spec:
       - {name: node, value: $(leaving.name)}
     okWhen: json.type == 'text' && json.text == 'Done'
     refusedWhen: status in [400, 401, 403, 404, 405]
+  # VerneMQ's own listener.max_connection_lifetime also spreads clients. But it disconnects every client in every
+  # lifetime, and those that arrived together go offline together.
   rebalance:
     connections:
       http: {path: /api/v1/listener/show}

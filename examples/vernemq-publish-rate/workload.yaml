@@ -173,6 +173,7 @@ spec:
         readinessProbe:
           initialDelaySeconds: 90
           # A leaving broker closes this port, and must drop out of the Service before its clients reconnect.
+          # That takes about 6 s, in which it refuses its share of the connection attempts.
           periodSeconds: 2
           tcpSocket:
             port: mqtt

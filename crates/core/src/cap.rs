@@ -48,7 +48,8 @@ impl Cap {
         may_scale_down || last.is_some_and(|last| replicas > last.replicas)
     }
 
-    /// Returns the cap after a new reading. An empty result means that there is no cap.
+    /// Returns the cap after a new reading. An empty result means that there is no cap. A partial result
+    /// limits scale-ups for as long as it lasts, whereas after a failure the last cap stays only for `KEPT_FOR`.
     pub fn after(last: Option<Self>, reading: &Reading, now: Timestamp) -> Option<Self> {
         match reading {
             Reading::Missing { .. } => None,

@@ -123,7 +123,8 @@ impl History {
     ///
     /// If a stored time is at most `allowed_skew` after `now`, decisions continue from that time
     /// ([`History::not_before`]). A later time means that the previous leader's clock was wrong, so no stored time is
-    /// trusted (R17).
+    /// trusted (R17). The times cannot be shifted back instead, because the history does not say which clock wrote
+    /// each. A clock that was behind goes unnoticed, so a cooldown can end early by its error.
     pub fn resume(stored: Stored<'_>, continuity: Continuity, now: Timestamp, allowed_skew: SignedDuration) -> Self {
         let (decoded, last_replicas) = match stored {
             Stored::Nothing => return Self::default(),

@@ -44,6 +44,8 @@ impl Target {
         }
     }
 
+    /// Returns the names of the current pods, for a kind without a name pattern. They are known only while the operator
+    /// watches the pods for another purpose. Otherwise their scrape targets count as another workload's (R2).
     fn current_pod_names(&self) -> Option<PodNames> {
         let pods = self.observation.pods.as_ref().filter(|pods| !pods.is_empty())?;
         let names: Vec<&str> = pods.iter().map(|pod| pod.name.as_str()).collect();

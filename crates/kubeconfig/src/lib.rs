@@ -2,6 +2,7 @@
 //!
 //! This replaces kube's `Config::from_custom_kubeconfig`. Its choice of a proxy cannot be corrected afterwards, because
 //! it fails on values of `NO_PROXY` that kubectl accepts, such as one with a trailing comma.
+//! So when kube supports a new field of a kubeconfig's cluster, [`load`] must copy it too.
 
 pub mod proxy;
 

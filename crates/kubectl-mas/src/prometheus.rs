@@ -70,7 +70,8 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Returns whether a URL in a manifest of this namespace leads to this server.
+    /// Returns whether a URL in a manifest of this namespace leads to this server. It compares only the text, and
+    /// never contacts that URL. So it cannot recognize a server that is reached through `kubectl port-forward`.
     pub(crate) fn has_url(&self, url: &str, namespace: &str) -> bool {
         let Some((host, path)) = &split_url(url) else {
             return false;

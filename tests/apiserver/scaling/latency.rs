@@ -114,6 +114,8 @@ async fn r40_guides_autoscaler_scales_up_and_not_down_while_scrapes_of_the_pods_
     service.serve_until(async |it| it.replicas() <= 7).await;
 }
 
+/// The cap uses `last_over_time` to bridge failed scrapes. As a result, a replaced exporter's last count stays in the
+/// cap for five minutes.
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r40_guides_cap_outlasts_failed_scrapes_of_kube_state_metrics() {

@@ -406,7 +406,7 @@ reasons! {
     /// The result is empty or +Inf.
     NO_CAP = "NoCap", &[(ReplicaCapAvailable, True)], "If you expect a cap, check the query.";
     /// The query has no usable result. The last cap causes no scale-down, and ends after five minutes.
-    CAP_QUERY_FAILED = "CapQueryFailed", &[(ReplicaCapAvailable, False)], "Make the query return one number.";
+    CAP_QUERY_FAILED = "CapQueryFailed", &[(ReplicaCapAvailable, False)], "Check the query and its scrapes.";
     /// Clients move after the scale-up, if the load still needs it.
     WAITING_FOR_SCALE_UP = "WaitingForScaleUp", &[(AbleToRebalance, True)], "";
     /// A rebalance starts after three steady minutes. Restarts cause at most one an hour.

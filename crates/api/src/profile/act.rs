@@ -59,7 +59,7 @@ pub struct StepUndo {
 }
 
 /// A request that changes a member's state. Its response is shown to users. It can prove that the request was rejected,
-/// but never that it succeeded.
+/// but only that of `forget` proves success.
 #[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]

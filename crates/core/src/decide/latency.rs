@@ -1,4 +1,7 @@
 //! Limits the scale-up of a latency whose range still has the slow requests from before the last scale-up (R40).
+//!
+//! A cooldown as long as the range would also prevent repeated scale-ups, but after too small a step it would leave the
+//! pods overloaded for minutes.
 
 use super::{Metric, Pipeline};
 use crate::decision::{Basis, MetricStep, Proposal};
@@ -90,6 +93,9 @@ impl Pipeline<'_> {
 
     /// Limits a scale-up to twice the Ready replicas plus the failed ones, because the starting pods may be enough. Without
     /// any Ready pod, only R8 applies.
+    ///
+    /// Waiting would show nothing, because newer samples describe the same pods until a new one is Ready. The step
+    /// still needs a limit, because the latency of saturated pods does not show how many more are needed.
     fn limit_while_unready(&self, wanted: Replicas) -> Replicas {
         match self.observation.ready {
             Some(ready) if Replicas::ZERO < ready && ready < self.current => {

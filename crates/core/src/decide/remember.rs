@@ -252,6 +252,9 @@ impl Pipeline<'_> {
 
     /// Lets the first reading after a brief failure stand in for the missed ones in the scale-up window (R13).
     /// Otherwise the lower recommendations of the other metrics would restart that window at each failed scrape.
+    ///
+    /// A longer failure does restart it, and so does one that a new leader finds after a crash. A metric that stays
+    /// Partial between its failures restarts it at each of them.
     fn fill_in_missed_readings(&mut self, stored: &History, recommended: Replicas) {
         let (before, failures) = (self.failures(stored), self.failures(&self.history));
         if before == failures {

@@ -103,6 +103,8 @@ impl Pipeline<'_> {
     }
 
     /// Updates the idle timer, and returns whether the target has been idle long enough to scale to zero.
+    ///
+    /// The timer starts again after a crash, a manual change, or two minutes without usable data (R14).
     pub(super) fn update_idle_timer(&mut self) -> bool {
         let known = std::mem::take(&mut self.history.sleep).idle_since;
         let scheduled = &self.observation.scheduled;

@@ -3,6 +3,10 @@
 //! well: those pods had spare capacity, so they turned no request away.
 //!
 //! New pods and an unfinished rollout (R18) also limit a scale-down. Only an outage enters the stabilization window.
+//! A plain wait after each rollout would miss node drains and Argo Rollouts.
+//!
+//! The share of unready pods defines an outage, and not the duration alone, because a healthy pod can take minutes to
+//! start.
 
 use std::cmp::Reverse;
 

@@ -93,6 +93,8 @@ impl History {
 }
 
 /// The peak number of Ready replicas of one pod template, and how many of them are now unready.
+///
+/// A custom resource has no known template, so a `value` target requests no replacements for its unready replicas (R8).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Readiness {
     /// The identifier of the pod template.
@@ -103,7 +105,7 @@ pub struct Readiness {
     /// time.
     missing: Vec<(Replicas, Timestamp)>,
     /// The replicas that turned unready and may still be. Unlike `missing`, it does not fall when new pods become Ready
-    /// in their place. It is not stored.
+    /// in their place, because the Ready count cannot tell a recovery from a new pod (R40). It is not stored.
     failed: Replicas,
 }
 

@@ -89,6 +89,9 @@ impl LatencyState {
 
     /// Returns whether pods become Ready so quickly one after another that each has discarded the samples before they were
     /// evidence. The next ones are then noticed only after the evidence.
+    ///
+    /// With scrapes more than 15 seconds apart, [`USUAL_WAIT`] may be too short. The evidence then waits for the last
+    /// pod.
     fn is_evidence_overdue(&self, now: Timestamp) -> bool {
         let (Some(since), Some(ready_at)) = (self.waits_since, self.ready_at) else {
             return false;

@@ -131,6 +131,7 @@ fn set_fields(draft: &mut Draft, object: &Value, (min, max): (u32, u32), metrics
     let spec = &object["spec"];
     // `pollingInterval` applies only to waking from zero, so a longer one must not slow down all scaling.
     let interval = count(spec, "pollingInterval")?.filter(|seconds| *seconds < HPA_INTERVAL);
+    // `scaleToZeroSeconds` also runs after the autoscaler is created, so it has the effect of `initialCooldownPeriod`.
     let wait = count(spec, "cooldownPeriod")?;
     let wait = if min == 0 { wait } else { None };
     let fields = [

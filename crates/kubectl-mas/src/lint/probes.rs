@@ -48,6 +48,7 @@ impl Linter<'_> {
 }
 
 /// Runs the operator's wake check (R25). Returns a mistake for each query if none of them could wake the target.
+/// Unlike the operator, `lint` knows the target's pods only by their names, so the result is a warning.
 pub(super) async fn wake_mistakes<'a>(
     archive: Option<&Archive>,
     autoscaler: &'a Autoscaler,

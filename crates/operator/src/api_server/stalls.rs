@@ -12,6 +12,7 @@ use tower::{BoxError, service_fn};
 
 /// The time after which the API server ends a watch. kube then resumes it from the last `resourceVersion`. It also does
 /// so on another connection if a watch stays silent for this time plus [`SILENCE_MARGIN`].
+/// This costs 1.5 requests a minute for each watched kind, however many objects it has.
 pub(crate) const WATCH_SECONDS: u32 = 40;
 
 /// The value of kube's private `WATCH_IDLE_TIMEOUT_MARGIN`.

@@ -87,6 +87,7 @@ impl BusyPodsState {
 
     /// Compares the pods in the watch with the known marks. With `adopts`, takes over the marks of an earlier leader. A
     /// dry run does not, because they may belong to an active autoscaler.
+    /// The cost that an adopted mark replaced is unknown, so another writer's cost is not restored after a restart.
     pub(crate) fn observe_marks(&mut self, owned: &HashMap<String, OwnedPod>, adopts: bool, now: Timestamp) {
         self.marks
             .retain(|name, marked| owned.get(name).is_some_and(|pod| pod.uid == marked.uid));

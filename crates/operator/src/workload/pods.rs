@@ -1,5 +1,6 @@
 //! Finds the pods of targets that have per-pod metrics (R10) or `spec.busyPods`. Targets in a namespace share a pod
 //! watch if their selectors use the same labels. It runs only while such a target exists, and caches only their pods.
+//! Each watch costs 0.2 requests a minute, so with thousands of namespaces, one for the cluster would be cheaper.
 //!
 //! The pods of two workloads can have the same labels, so the operator follows the owner references of each selected
 //! pod ([`Ownership`]). If the target is a custom resource and an owner cannot be read, the operator trusts the

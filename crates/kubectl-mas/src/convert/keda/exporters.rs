@@ -149,6 +149,8 @@ fn database(metadata: &Value) -> Result<(&'static str, Option<String>)> {
     Ok(("db=", Some(format!("db{index}"))))
 }
 
+/// According to Amazon's documentation, `CloudWatch` can be 15 minutes late after a queue has been idle for six hours.
+/// YACE polls every 5 minutes, so a target can wake about 20 minutes late.
 fn sqs(metadata: &Value) -> Result<ExporterQuery> {
     // KEDA also accepts the bare name of the queue.
     let url = text(metadata, "queueURL")?;

@@ -165,7 +165,7 @@ struct Descent<F> {
 
 impl<F: Fn(&[Setting]) -> Option<Score>> Descent<F> {
     /// Optimizes one spec field at a time (coordinate descent). For each value that it tries, it also finds the best
-    /// target values. Returns the best settings and their merit.
+    /// target values. Returns the best settings that it finds, and their merit. It can miss a better combination.
     fn descend(&mut self, goal: Goal) -> Option<(Vec<Setting>, f64)> {
         let start = self.knobs.start();
         let mut best = self.with_best_target(start.clone(), goal);

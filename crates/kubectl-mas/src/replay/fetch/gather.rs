@@ -186,6 +186,7 @@ impl<'a> Gatherer<'a> {
 
     /// Returns the first step with data. Ignores queries that depend only on the time, because they always have a
     /// value. A missing series, or the 0 of `or vector(0)`, counts as data (zero load) only once the workload exists.
+    /// Such a query also returns its default before its series existed, so a default other than 0 counts as load.
     fn first_with_data(&self, present: &Autoscaler, loads: &Loads, scraping: &[bool]) -> Result<usize> {
         let measured = present.metrics.iter().filter(|metric| !metric.is_a_schedule());
         let mut measured: Vec<_> = measured

@@ -3,6 +3,7 @@
 //! While the scale-down window holds the count and no step recommends more, only the last of the highest
 //! recommendations matters to later decisions. The result is not exact, because a window groups recommendations that are
 //! close in time. So every figure that a report shows comes from a replay of all steps.
+//! This module has its own copy of the formula. An error in it can lose a suggestion, but cannot falsify one.
 
 use autoscaler_core::Replicas;
 

@@ -2,6 +2,9 @@
 //!
 //! A new member may get its cluster's credentials only some seconds after it has joined. VerneMQ reads its API keys at
 //! the first request that carries one, and never again, so an early request would lock the operator out of that broker.
+//!
+//! Steps that need a new pod's responses wait too: the proof of a leave if that pod replaces another member, and the
+//! withdrawal of a running pod that never joins (M8).
 
 use std::collections::BTreeMap;
 

@@ -239,6 +239,7 @@ fn is_stuck(data: &Value) -> bool {
 }
 
 /// Returns the time at which a rollout counts as stuck, measured from the last update of the `Progressing` condition.
+/// Scaling a Deployment also updates that condition, so its deadline then starts again (R18).
 fn stuck_from(data: &Value) -> Option<Timestamp> {
     let last: Timestamp = text(progressing(data)?, "/lastUpdateTime")?.parse().ok()?;
     last.checked_add(progress_deadline(data)).ok()

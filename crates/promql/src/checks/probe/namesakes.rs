@@ -2,6 +2,9 @@
 //!
 //! kube-prometheus scrapes four paths of a kubelet under one name, and the two servers of a Prometheus pair each have
 //! an `up` series. A series belongs to the scrape targets whose other labels agree best with its own.
+//!
+//! A name counts as down only if none of its series has a scrape target that is up. So if a query selects the series of
+//! two such scrape targets, the failure of one is not found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
