@@ -215,6 +215,8 @@ async fn leave_a_join(backend: Backend, target: Value, needed: u32) {
     for pod in &web.pods()[..3] {
         web.set_pod_status(&pod.name, "Running", false).await;
     }
+    // On a busy machine, the Deployment's status can follow later than this test's short window.
+    web.wait_ready_replicas(3).await;
     for pod in &web.pods()[..3] {
         pod.instance.set("ready", 0.0);
     }
