@@ -1,6 +1,6 @@
 # The image holds one static binary and its license: no base image, no shell, no package manager, no libraries.
 #
-#   docker build --tag localhost/metric-autoscaler:0.10.0 .
+#   docker build --tag localhost/metric-autoscaler:0.11.0 .
 #
 # The build needs BuildKit (Docker 23 or newer, with buildx), Podman or Buildah. With `--platform linux/amd64` or
 # `--platform linux/arm64`, it cross-compiles, and needs no emulator. Buildah 1.28 then also needs
@@ -45,7 +45,7 @@ RUN --mount=type=cache,id=metric-autoscaler,target=/cache,sharing=locked set -eu
 
 # `make image-context` derives a Dockerfile from this stage.
 FROM scratch
-ARG VERSION=0.10.0
+ARG VERSION=0.11.0
 ARG COMMIT=unknown
 LABEL org.opencontainers.image.title="metric-autoscaler" \
       org.opencontainers.image.description="Scales any Kubernetes workload from PromQL" \

@@ -12,4 +12,4 @@ configMapGenerator:
 # The name of the image that `make docker-build` builds. Replace it with the name in your registry.
 images:
 - name: localhost/metric-autoscaler
-  newTag: 0.10.0
+  newTag: 0.11.0

@@ -4,7 +4,7 @@ resources:
 images:
 - name: localhost/metric-autoscaler
   newName: registry.example.com/metric-autoscaler
-  newTag: 0.10.0
+  newTag: 0.11.0
 configMapGenerator:
 - name: metric-autoscaler-source
   namespace: metric-autoscaler

@@ -93,8 +93,8 @@ test-dockerfile: ## Build the Dockerfile for each architecture on a stand-in bas
 	qemu-$(MACHINE_$(architecture)) $$($(BUILDAH) mount $$container)/metric-autoscaler --version; \
 	$(BUILDAH) rm $$container >/dev/null;)
 
-# The release that an upgrade starts from: 0.9.0.
-PREVIOUS := aec898c098b0cb164c9de406ce8b6391039e3cf9
+# The release that an upgrade starts from: 0.10.0.
+PREVIOUS := c32fe6ba142210606ada9072ee566ffaf8b96320
 PREVIOUS_IMG := localhost/metric-autoscaler:previous
 
 .PHONY: previous

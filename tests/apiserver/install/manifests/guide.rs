@@ -76,7 +76,7 @@ async fn each_documented_overlay_renders_the_expected_settings() {
             source["metadata"]["name"]
         );
         sources.push(source["data"].clone());
-        assert_eq!(container["image"], "registry.example.com/metric-autoscaler:0.10.0");
+        assert_eq!(container["image"], "registry.example.com/metric-autoscaler:0.11.0");
         let namespace = if number == 4 { "shop" } else { "metric-autoscaler" };
         assert_eq!(deployment["metadata"]["namespace"], namespace);
         let policies = objects
