@@ -6,3 +6,4 @@ kind: Kustomization
 resources:
 - who_may_lower.yaml
 - what_the_operator_writes.yaml
+- what_the_operator_deletes.yaml

@@ -13,10 +13,11 @@ rules:
 - apiGroups: [""]
   resources: [pods]
   verbs: [get]
-# To find the claims of earlier members, on which a new member could not join.
+# To delete the claims of a member that has left, because a new member could not join on them. The policy
+# config/guard/what_the_operator_deletes.yaml confines that.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
-  verbs: [get]
+  verbs: [get, delete]
 # To check whether the namespace of a deleted autoscaler is being deleted too.
 - apiGroups: [""]
   resources: [namespaces]

@@ -1,7 +1,7 @@
 {{ include "metric-autoscaler.labeled" (list . "metric-autoscaler.objects.policies") }}
 {{- define "metric-autoscaler.objects.policies" }}
 {{- if not .Values.namespaced }}
-{{- range list "tenants/who_may_autoscale" "tenants/who_may_query" "guard/who_may_lower" "guard/what_the_operator_writes" }}
+{{- range list "tenants/who_may_autoscale" "tenants/who_may_query" "guard/who_may_lower" "guard/what_the_operator_writes" "guard/what_the_operator_deletes" }}
 ---
 {{ include "metric-autoscaler.config" (list $ .) }}
 {{- end }}

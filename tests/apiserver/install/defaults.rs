@@ -3,6 +3,7 @@
 //! Admission policies are cluster-scoped, so each installation has its own control plane. It has no node, so a test that
 //! needs the operator starts one as a process.
 
+mod claims;
 mod guard;
 mod lifecycle;
 mod queries;

@@ -39,6 +39,7 @@ pub(crate) async fn enforce(env: &TestEnv) {
     for policy in [
         "who-may-autoscale",
         "who-may-query",
+        "what-the-operator-deletes",
         "what-the-operator-writes",
         "who-may-lower",
     ] {
