@@ -1839,6 +1839,13 @@ spec:
                       type: integer
                     maxItems: 32
                     type: array
+                  withdrawn:
+                    description: >-
+                      The ordinal of a pod that the operator added and removed again, because it
+                      never joined. The next pod with this ordinal may start on its PersistentVolumeClaims.
+                    maximum: 2147483647
+                    minimum: 0
+                    type: integer
                 type: object
               nextChangeTime:
                 description: >-
@@ -3858,6 +3865,13 @@ spec:
                       type: integer
                     maxItems: 32
                     type: array
+                  withdrawn:
+                    description: >-
+                      The ordinal of a pod that the operator added and removed again, because it
+                      never joined. The next pod with this ordinal may start on its PersistentVolumeClaims.
+                    maximum: 2147483647
+                    minimum: 0
+                    type: integer
                 type: object
               nextChangeTime:
                 description: >-

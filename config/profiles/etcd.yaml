@@ -2,7 +2,7 @@
 # `tls` to `member` (docs/guide/stateful.md).
 #
 # A member must be added before it starts, which the pod does itself: see docs/guide/profiles.md. It must not
-# start with the data of a removed member, so let the StatefulSet delete the claim (whenScaled: Delete).
+# start with the data of a removed member, so the operator deletes that claim.
 apiVersion: metricautoscaler.dev/v1alpha1
 kind: MembershipProfile
 metadata:

@@ -37,9 +37,9 @@ spec:
   serviceName: elasticsearch
   # After a stop of all nodes, a majority of them must start to elect a master.
   podManagementPolicy: Parallel
-  # The shards of a node that has left are elsewhere.
+  # Kubernetes keeps the claims, so that no mistake deletes data. The operator deletes those of a member that has left.
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   selector:
     matchLabels:

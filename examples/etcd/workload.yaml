@@ -174,9 +174,9 @@ spec:
   # A restarted member is not Ready until it has a quorum, so the next pod must not wait for it. The StatefulSet starts
   # with one pod, which creates the cluster. The autoscaler adds the others one by one.
   podManagementPolicy: Parallel
-  # A member that was removed must not start on its old data.
+  # Kubernetes keeps the claims, so that no mistake deletes data. The operator deletes those of a member that has left.
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   selector:
     matchLabels:

@@ -327,9 +327,9 @@ spec:
   serviceName: rabbitmq
   # After a full stop, a node waits for the one that stopped last, so all pods must start together.
   podManagementPolicy: Parallel
-  # A member that was forgotten must not start on its old data.
+  # Kubernetes keeps the claims, so that no mistake deletes data. The operator deletes those of a member that has left.
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   selector:
     matchLabels:

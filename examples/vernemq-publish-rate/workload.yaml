@@ -105,10 +105,10 @@ metadata:
   name: vernemq
 spec:
   serviceName: vernemq-headless
-  # A former member cannot join again with its old data. A scale-down by hand would also delete the claim, so the
-  # operator's admission policy rejects it while the autoscaler exists.
+  # Kubernetes keeps the claims, so that no mistake deletes data. The operator deletes those of a member that has left.
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
+    whenDeleted: Retain
   selector:
     matchLabels:
       app.kubernetes.io/name: vernemq

@@ -100,6 +100,7 @@ test-membership: binaries ## Test members that leave and join, with the real Kub
 
 # A join, a leave, an abort and a crash for etcd and for VerneMQ, and what only a real API server can show.
 MAIN_MEMBERSHIP_TESTS := etcd::real_etcd_scales_to_five etcd::real_etcd_keeps_its_members five_members_scale \
+	claims::m26_retained claims::m26_claims_outlast_a_mistake_and_the_status_says_how_to_bring_their_members_back::case_1 \
 	gates:: probes::m25_liveness probes::m24_without probes::m24_leaver_is_unready_until_an_abort::case_1 \
 	cycles:: unready_leaver::m5_unready_leaver_is_kept_only_for_a_load_that_returns::case_3 \
 	move_clients:: rebalance:: committed::m13_ upgraded:: api_key::m22_ m10_status_names rbac::membership_roles panels:: profiles::

@@ -15,7 +15,7 @@ pub enum BuiltInGate {
     LivenessProbe,
     /// A leaving member would stay Ready.
     ReadinessProbe,
-    /// The claim of a member that has left would block the next join.
+    /// The operator may not delete the claim of a member that has left, so that claim would block the next join.
     VolumeClaims,
     /// The leaving member receives messages for clients that are offline.
     Backlog,

@@ -410,6 +410,11 @@ pub struct MembershipStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_FORGOTTEN))]
     pub unrepaired: Vec<i32>,
+
+    /// The ordinal of a pod that the operator added and removed again, because it never joined. The next pod with this
+    /// ordinal may start on its PersistentVolumeClaims.
+    #[schemars(range(min = 0, max = i32::MAX))]
+    pub withdrawn: Option<i32>,
 }
 
 fn time(_: &mut SchemaGenerator) -> Schema {

@@ -24,7 +24,7 @@ use jiff::Timestamp;
 pub use back_off::Aborts;
 pub use codec::DecodeOperationError;
 pub use left_behind::Outliving;
-pub use operation::{AbortCause, Attempt, Ended, Join, Leave, Member, Operation, Plan, Reply, Work};
+pub use operation::{AbortCause, Attempt, Claim, Ended, Join, Leave, Member, Operation, Plan, Reply, Work};
 pub use plan::{Idle, adopt, begin, undrained};
 pub use profile::{DrainStep, Profile, Quorum, Sizes, Times, Undo};
 pub use world::{Clients, Fact, Gate, GateTime, Listed, PodState, Stop, SubjectState, TargetState, View, Wish, World};
@@ -86,6 +86,8 @@ pub enum Effect {
     },
     /// Tell the remaining members to forget the removed member.
     Forget,
+    /// Delete the operation's claims by their UIDs, if the target has not changed since it was read (M26).
+    DeleteClaims,
 }
 
 /// The maximum age of a proof that still justifies lowering the replica count (M2).
@@ -108,6 +110,9 @@ pub enum Wait {
     /// Waiting for the PVC of an earlier member with this ordinal to be deleted. A pod that reuses that PVC would not
     /// join (M16).
     StaleClaim,
+    /// Waiting for the user to restore an earlier member with this ordinal. Its PVC may hold the only copy of some data,
+    /// because this kind of cluster also drops a member that was not drained (M16).
+    UndrainedClaim,
     /// Waiting for the named drain step to finish.
     Step(String),
     /// Waiting for the caller to move the member's clients, a few after each check (M24).
@@ -138,6 +143,8 @@ pub enum Wait {
     LeftAndStays,
     /// Waiting for every remaining member to forget the member.
     Forgotten,
+    /// Waiting for the API server to accept the deletion of the member's PVCs (M26).
+    ClaimsDeleted,
     /// Waiting for evidence that the member's pod is not still running on an unreachable node (M4).
     NodeLost,
     /// Waiting for the new pod to be Ready and listed by every member.

@@ -105,8 +105,8 @@ fn part<'a>(profile: &'a Compiled, operation: &Operation, effect: Effect) -> Opt
         Effect::Drain(index) => step(index).map(|step| &step.act),
         Effect::Undo(index) => step(index)?.undo.as_ref().map(|undo| &undo.act),
         Effect::Forget => profile.0.forget.as_ref(),
-        // The operator sends replica changes to the API server, not to a member.
-        Effect::Lower { .. } | Effect::Raise { .. } => None,
+        // The operator sends these to the API server, not to a member.
+        Effect::Lower { .. } | Effect::Raise { .. } | Effect::DeleteClaims => None,
     }
 }
 

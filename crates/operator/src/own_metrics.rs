@@ -56,6 +56,7 @@ pub(crate) struct Metrics {
     events: Family<ByOutcome, Counter>,
     operations: Family<ByOperation, Counter>,
     operation_stalls: Counter,
+    claims_deleted: Counter,
     proof_to_patch: Histogram,
     leader: Gauge,
     api_requests: Family<ByRequest, Counter>,
@@ -83,6 +84,7 @@ impl Metrics {
             events: by_outcome(EventOutcome::VARIANTS),
             operations: from_zero([ByOperation::done()]),
             operation_stalls: Counter::default(),
+            claims_deleted: Counter::default(),
             proof_to_patch: histogram(),
             leader: Gauge::default(),
             api_requests: Family::default(),
@@ -157,6 +159,11 @@ impl Metrics {
     /// Counts a membership operation that has just become stalled.
     pub(crate) fn operation_stalled(&self) {
         self.operation_stalls.inc();
+    }
+
+    /// Counts a deleted PersistentVolumeClaim.
+    pub(crate) fn claim_deleted(&self) {
+        self.claims_deleted.inc();
     }
 
     /// Records the time from the start of the check that showed that a member has left until the replica count was
@@ -319,6 +326,11 @@ impl Metrics {
             "operation_stalls",
             "Number of times that a membership operation stalled in a phase that cannot be aborted",
             self.operation_stalls.clone(),
+        );
+        registry.register(
+            "claims_deleted",
+            "PersistentVolumeClaims that the operator deleted after their members had left",
+            self.claims_deleted.clone(),
         );
         registry.register_with_unit(
             "operation_proof_to_patch",

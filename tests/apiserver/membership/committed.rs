@@ -32,7 +32,12 @@ impl CrashCase {
         self.autoscale().await;
         let members = self.cluster.env.replicas("StatefulSet", "broker").await;
         let leaver = self.broker(members - 1).unwrap();
-        self.cluster.ignore_gates("clients,volume-claims").await;
+        let gates = if self.keeps_claims {
+            "clients,volume-claims"
+        } else {
+            "clients"
+        };
+        self.cluster.ignore_gates(gates).await;
         leaver.connect(STUCK_CLIENT).await.unwrap();
         leaver.turn(json!({"stuck": [STUCK_CLIENT]})).await.unwrap();
         self.recommend(to).await;

@@ -174,7 +174,7 @@ async fn m2_pod_is_kept_while_its_departed_broker_runs_as_a_separate_cluster() {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m4_node_loss_before_the_commit_removes_no_member() {
-    let case = CrashCase::with_options("lost-early", 3, 15, |options| options.when_scaled = "Retain").await;
+    let case = CrashCase::new("lost-early", 3, 15).await;
     let operator = case.operator("operator").await;
     case.before_the_commit().await;
     case.cluster.kubelet.lose().await.unwrap();

@@ -46,7 +46,7 @@ async fn m21_cluster_that_starts_yellow_scales_up_and_down_without_losing_docume
     search.create("single", 6, 0).await;
     search.create("copied", 3, 1).await;
     search.wait_health(1, "yellow").await;
-    let _operator = search.autoscale().await;
+    let operator = search.autoscale().await;
 
     search.set(EXCLUDE, json!(["retired", " broker-22"])).await;
     let transient =
@@ -69,13 +69,44 @@ async fn m21_cluster_that_starts_yellow_scales_up_and_down_without_losing_docume
     assert_eq!(search.excluded().await, "retired,broker-22");
     assert!(search.shards_on("broker-2").await > 0);
 
-    // For comparison, a manual scale-down loses documents.
-    let env = &search.cluster.env;
+    // A manual scale-down takes the only copy of some shards away. A low load does not bring the node back.
+    let (cluster, env) = (&search.cluster, &search.cluster.env);
+    let claims = cluster.claim_uids().await;
     env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;
     env.wait_condition("broker", "Ready", "True", reason::PAUSED).await;
+    env.set_load(200.0).await;
     env.scale_by_hand("StatefulSet", "broker", 2).await;
     search.wait_health(2, "red").await;
     assert!(search.lost("kubectl scale from 3 to 2").await > 0);
+    env.edit("broker", json!({"spec": {"mode": "Active"}})).await;
+    cluster.wait_healthy("False", reason::MEMBERS_DISAGREE).await;
+    operator.wait_evaluations(3).await;
+    assert_eq!(cluster.claim_uids().await, claims);
+
+    // After the advised scale-up, the node leaves properly.
+    cluster.restore_as_advised().await;
+    cluster.wait_result("broker-2 has left").await;
+    search.scales_to(2).await;
+    assert_eq!(search.lost("kubectl scale from 2 to 3, and a leave").await, 0);
+    assert_eq!(cluster.claim_uids().await.len(), 2);
+}
+
+#[tokio::test]
+#[ignore = "needs Elasticsearch and OpenSearch: make test-elasticsearch"]
+async fn m16_scale_up_advises_restoring_a_node_that_was_removed_by_hand() {
+    let search = Search::start(Elasticsearch, 3).await;
+    let (cluster, env) = (&search.cluster, &search.cluster.env);
+    search.create("copied", 3, 1).await;
+    search.wait_health(3, "green").await;
+    env.scale_by_hand("StatefulSet", "broker", 2).await;
+    cluster.wait_pods(2).await;
+    let _operator = env.operator().await;
+    cluster.autoscale_by("elasticsearch", 300.0).await;
+    let message = cluster.wait_stable("False", reason::STALE_CLAIM).await;
+    assert_contains(&message, "scale the StatefulSet up by hand");
+    assert!(!message.contains("delet"), "{message}");
+    cluster.restore_as_advised().await;
+    search.scales_to(3).await;
 }
 
 /// A shard starts moving to the leaving node after the gates have passed, but before the operator excludes that node

@@ -119,7 +119,7 @@ impl MemberCluster {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
-    let cluster = MemberCluster::etcd("etcd", 3, "Delete", None).await;
+    let cluster = MemberCluster::etcd("etcd", 3, "Retain", None).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale_by("etcd", 500.0).await;
     let revisions = cluster.assert_scale_cycle().await;
@@ -138,6 +138,13 @@ async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
         violations(&revisions, &cluster.kubelet.log().calls()),
         Vec::<String>::new()
     );
+
+    // A removed member could not start on its old claim.
+    assert_eq!(cluster.claim_uids().await.len(), 3);
+    cluster.env.set_load(500.0).await;
+    cluster.wait_pods(5).await;
+    let reader = cluster.writer();
+    eventually("every member lists the pods", TIMEOUT, || reader.agree(5)).await;
 }
 
 #[tokio::test]
@@ -173,7 +180,7 @@ async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn real_etcd_keeps_its_members_after_an_abort_and_its_writes_after_an_operator_crash() {
-    let cluster = MemberCluster::etcd("etcd-crash", 5, "Delete", None).await;
+    let cluster = MemberCluster::etcd("etcd-crash", 5, "Retain", None).await;
     let env = &cluster.env;
     let gate = r#"  gates: [{name: open, at: Always, ask: {promql: 'sum(open{namespace="$(namespace)"})', expr: value == 1.0}}]"#;
     let profile = cluster.etcd_profile_with("quorum: Majority", gate).await;

@@ -72,6 +72,7 @@ impl MemberCluster {
             attempt: None,
             progress: None,
             looks: Looks::default(),
+            claims: Vec::new(),
         }
     }
 }

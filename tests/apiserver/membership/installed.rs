@@ -17,12 +17,14 @@ const KEY: &str = "a-key-of-a-test";
 
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
-async fn m16_scale_up_waits_until_the_user_deletes_the_pvcs_of_departed_members() {
-    let case = CrashCase::with_options("kept", 5, 15, |options| options.when_scaled = "Retain").await;
+async fn m16_scale_up_waits_until_the_user_deletes_the_pvcs_that_they_chose_to_keep() {
+    let mut case = CrashCase::new("kept", 5, 15).await;
+    case.keeps_claims = true;
     let _operator = case.operator("operator").await;
     case.autoscale().await;
     case.recommend(3).await;
     case.wait_steady_with(3).await;
+    assert_eq!(case.cluster.claim_uids().await.len(), 5);
     let env = &case.cluster.env;
     env.set_load(500.0).await;
     let claims = case.cluster.claims();

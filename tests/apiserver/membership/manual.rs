@@ -1,14 +1,10 @@
 //! Manual changes during membership operations: the user scales, evicts, annotates, or stops the whole cluster.
 
-use std::collections::BTreeSet;
-
 use autoscaler_api::conditions::reason;
 use autoscaler_core::explain::membership::{cause_of, idle};
 use autoscaler_core::membership::{AbortCause, Ended, Idle, Wait, Work};
 use autoscaler_testkit::wait::eventually_slowly;
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
-use kube::ResourceExt;
-use kube::api::{DeleteParams, ListParams};
+use kube::api::DeleteParams;
 
 use super::member_cluster::TIMEOUT;
 use super::walk::crash_case::CrashCase;
@@ -24,21 +20,14 @@ impl CrashCase {
             .map(|call| format!("{}: {}", call.callee.pod, call.path))
             .collect()
     }
-
-    /// Returns the name and UID of every claim.
-    async fn claims(&self) -> BTreeSet<String> {
-        let claims = self.cluster.claims().list(&ListParams::default()).await.unwrap();
-        let named = |claim: PersistentVolumeClaim| format!("{} {}", claim.name_any(), claim.uid().unwrap_or_default());
-        claims.items.into_iter().map(named).collect()
-    }
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m10_manual_scale_down_during_a_leave_is_repaired_by_scaling_up() {
-    let case = CrashCase::with_options("hasty", 5, 15, |options| options.when_scaled = "Retain").await;
+    let case = CrashCase::new("hasty", 5, 15).await;
     let operator = case.start_committed_leave(2).await;
-    let claims = case.claims().await;
+    let claims = case.cluster.claim_uids().await;
     let env = &case.cluster.env;
     env.scale_by_hand("StatefulSet", "broker", 2).await;
     case.cluster.wait_pods(2).await;
@@ -47,13 +36,13 @@ async fn m10_manual_scale_down_during_a_leave_is_repaired_by_scaling_up() {
     assert!((2..5).any(advises_on), "{message}");
     operator.wait_evaluations(3).await;
     assert_eq!(case.forgotten(), Vec::<String>::new());
-    assert_eq!(case.claims().await, claims);
+    assert_eq!(case.cluster.claim_uids().await, claims);
     assert_eq!(case.times(HARD), 1);
 
     env.set_load(500.0).await;
     let end = case.end(5).await;
     assert_eq!((end.messages, end.residue), (case.published.clone(), Vec::new()));
-    assert_eq!(case.claims().await, claims);
+    assert_eq!(case.cluster.claim_uids().await, claims);
     assert_eq!(case.forgotten(), Vec::<String>::new());
     case.cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
 }
@@ -61,10 +50,10 @@ async fn m10_manual_scale_down_during_a_leave_is_repaired_by_scaling_up() {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m10_forget_annotation_makes_the_cluster_forget_a_member_but_keeps_its_pvc() {
-    let case = CrashCase::with_options("named", 3, 15, |options| options.when_scaled = "Retain").await;
+    let case = CrashCase::new("named", 3, 15).await;
     case.cluster.grant_cluster_permissions().await;
     let env = &case.cluster.env;
-    let claims = case.claims().await;
+    let claims = case.cluster.claim_uids().await;
     env.scale_by_hand("StatefulSet", "broker", 2).await;
     case.cluster.wait_pods(2).await;
     let operator = case.operator("operator").await;
@@ -82,7 +71,7 @@ async fn m10_forget_annotation_makes_the_cluster_forget_a_member_but_keeps_its_p
     case.cluster.wait_result(&result).await;
     case.wait_steady_with(2).await;
     case.cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
-    assert_eq!((case.forgotten().len(), case.claims().await), (1, claims));
+    assert_eq!((case.forgotten().len(), case.cluster.claim_uids().await), (1, claims));
     assert_contains(&case.cluster.describe().await, &result);
 
     // A broker that starts on the old claim would not join, so the status advises deleting the claim.
@@ -141,10 +130,10 @@ async fn m9_manual_scale_up_before_the_commit_aborts_the_leave() {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m11_operator_does_not_act_on_a_cluster_that_a_user_scaled_to_zero() {
-    let case = CrashCase::with_options("stopped", 3, 15, |options| options.when_scaled = "Retain").await;
+    let case = CrashCase::new("stopped", 3, 15).await;
     let operator = case.operator("operator").await;
     case.before_the_commit().await;
-    let claims = case.claims().await;
+    let claims = case.cluster.claim_uids().await;
     let env = &case.cluster.env;
     env.scale_by_hand("StatefulSet", "broker", 0).await;
     case.cluster.wait_pods(0).await;
@@ -155,7 +144,7 @@ async fn m11_operator_does_not_act_on_a_cluster_that_a_user_scaled_to_zero() {
     env.scale_by_hand("StatefulSet", "broker", 3).await;
     let end = case.end(3).await;
     assert_eq!((end.messages, end.residue), (case.published.clone(), Vec::new()));
-    assert_eq!((case.claims().await, case.times(HARD)), (claims, 0));
+    assert_eq!((case.cluster.claim_uids().await, case.times(HARD)), (claims, 0));
     assert_eq!(case.forgotten(), Vec::<String>::new());
 }
 

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use autoscaler_api::MembershipProfile;
-use autoscaler_api::profile::Workload;
 use autoscaler_core::membership::{Leave, Operation, Work};
 use autoscaler_testkit::kubelet::Kubelet;
 use autoscaler_testkit::kubelet::sets::{SetOptions, vernemq};
@@ -28,18 +27,11 @@ pub(super) struct MemberCluster {
     pub(super) kubelet: Kubelet,
     /// The first ordinal, from `spec.ordinals.start`.
     pub(super) first: u32,
-    /// Whether a scale-down retains the claims.
-    pub(super) keeps_claims: bool,
 }
 
 impl MemberCluster {
     pub(super) async fn new(name: &str, members: u32) -> Self {
         Self::with_options(name, members, |_| ()).await
-    }
-
-    /// Starts a cluster whose claims are retained after a scale-down.
-    pub(super) async fn with_kept_claims(name: &str, members: u32) -> Self {
-        Self::with_options(name, members, |options| options.when_scaled = "Retain").await
     }
 
     /// Starts a cluster without binding the role that membership operations need.
@@ -67,7 +59,7 @@ impl MemberCluster {
             customize(&mut options);
             vernemq(&options, &program)
         };
-        let cluster = Box::pin(Self::start_in(env, members, "Delete", set)).await;
+        let cluster = Box::pin(Self::start_in(env, members, "Retain", set)).await;
         cluster.set_netsplits(0.0).await;
         cluster.wait_members(members).await;
         cluster
@@ -100,19 +92,13 @@ impl MemberCluster {
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
         let set = set(&options, &kubelet.directory().join("files"));
-        let keeps_claims = Workload::from_spec(&set["spec"]).keeps_claims;
         let set: StatefulSet = serde_json::from_value(set).unwrap();
         let ordinals = set.spec.as_ref().and_then(|spec| spec.ordinals.as_ref());
         let first = ordinals.and_then(|ordinals| ordinals.start).unwrap_or_default();
         let sets: Api<StatefulSet> = Api::namespaced(env.client.clone(), &env.namespace);
         sets.create(&PostParams::default(), &set).await.unwrap();
         let first = u32::try_from(first).unwrap();
-        let cluster = Self {
-            env,
-            kubelet,
-            first,
-            keeps_claims,
-        };
+        let cluster = Self { env, kubelet, first };
         cluster.wait_pods(members).await;
         cluster
     }

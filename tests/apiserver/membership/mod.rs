@@ -3,6 +3,7 @@
 
 mod api_key;
 mod budget;
+mod claims;
 mod committed;
 mod cycles;
 mod disturbed;
@@ -74,7 +75,7 @@ async fn five_members_scale_to_three_and_back_one_at_a_time() {
     cluster.wait_steady().await;
     let text = cluster.describe().await;
     assert_contains(&text, &cluster.left_text(4));
-    // A broker that starts on the claim of a departed member cannot join. The StatefulSet deletes those claims.
+    // A broker that starts on the claim of a departed member cannot join. The operator deletes those claims.
     cluster.env.set_load(500.0).await;
     cluster.wait_members(5).await;
     cluster.wait_steady().await;
@@ -126,7 +127,7 @@ async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_drain() {
-    let cluster = MemberCluster::with_kept_claims("person", 3).await;
+    let cluster = MemberCluster::new("person", 3).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(300.0).await;
     cluster.wait_healthy("True", reason::MEMBERS_AGREE).await;
@@ -164,7 +165,9 @@ async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_tha
     let message = cluster.wait_healthy("False", reason::FORBIDDEN).await;
     assert_contains(&message, "kubectl apply -f -");
     assert_contains(&message, r#""kind":"RoleBinding""#);
-    let reads = "kubectl create role reads --verb=get,list --resource=pods,persistentvolumeclaims,poddisruptionbudgets
+    let reads = "kubectl create role reads --verb=get,list --resource=pods,poddisruptionbudgets
+        kubectl create role claims --verb=get,delete --resource=persistentvolumeclaims
+        kubectl create rolebinding claims --role=claims --serviceaccount=$NS:metric-autoscaler
         kubectl create rolebinding reads --role=reads --serviceaccount=$NS:metric-autoscaler";
     cluster.env.shell(reads).await;
     // An edit makes the operator write the new message at once (R24).

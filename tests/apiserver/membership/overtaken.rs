@@ -9,9 +9,9 @@ use super::walk::crash_case::CrashCase;
 use super::walk::point::{HARD, RESIZE};
 use crate::test_env::{Operator, assert_contains};
 
-/// Starts three members with retained claims, and a committed leave of the last one that a stuck client blocks.
+/// Starts three members, and a committed leave of the last one that a stuck client blocks.
 async fn leaving(name: &str) -> (CrashCase, Operator) {
-    let case = CrashCase::with_options(name, 3, 15, |options| options.when_scaled = "Retain").await;
+    let case = CrashCase::new(name, 3, 15).await;
     let operator = case.start_committed_leave(2).await;
     (case, operator)
 }

@@ -39,7 +39,7 @@ impl MemberCluster {
             };
             rabbitmq(options, files, &found, secrets).unwrap()
         };
-        let cluster = Box::pin(Self::start_with_set(name, members, "Delete", set)).await;
+        let cluster = Box::pin(Self::start_with_set(name, members, "Retain", set)).await;
         cluster.grant_permissions().await;
         cluster
     }

@@ -39,6 +39,7 @@ async fn membership_roles_have_no_unused_or_missing_permission() {
     guard::wait_lowerable(env, "broker", 1, true).await;
     env.scale_by_hand("StatefulSet", "broker", 1).await;
     cluster.wait_pods(1).await;
+    env.typed("delete pvc data-broker-1", "").await.unwrap();
     cluster.autoscale(100.0).await;
     let nodes = Right::new("", "nodes", "list");
     eventually("the operator lists the nodes", TIMEOUT, || async {

@@ -161,7 +161,7 @@ impl Cluster {
             Action::Wipe => (self.stored, self.wiped, self.settled) = (None, Some(0), 0),
             Action::Edit => self.profile = 1 - self.profile,
             Action::Pause => self.stop = self.stop.xor(Some(Stop::NotActive)),
-            Action::Delete(at) => self.claims[at] = Claim::None,
+            Action::Delete(at) => self.delete_claim(at),
             Action::Allow(at) => self.allowed |= 1 << at,
             Action::AtLeast(size) => (self.env.floor, self.desired) = (size, self.desired.max(size)),
             Action::AtMost(size) => (self.most, self.desired) = (size, self.desired.min(size)),
@@ -204,6 +204,7 @@ impl Cluster {
 
     pub(crate) fn set_replicas(&mut self, replicas: u8) {
         self.replicas = replicas;
+        self.generation += u8::from(self.stored.as_ref().is_some_and(|stored| !stored.claims.is_empty()));
         for flight in &mut self.flights {
             flight.is_stale = true;
         }
@@ -225,9 +226,9 @@ impl Cluster {
             flight.age += 1;
         }
         self.wiped = self.wiped.map(|ago| ago + 1).filter(|ago| *ago < IN_FLIGHT);
-        // A patch expires at once, because its proof may be at most two seconds old. Other acts last for `IN_FLIGHT`.
+        // These expire at once, because their proof may be at most two seconds old. Other acts last for `IN_FLIGHT`.
         self.flights.retain(|flight| match flight.effect {
-            Effect::Lower { .. } => false,
+            Effect::Lower { .. } | Effect::DeleteClaims => false,
             _ => flight.age < IN_FLIGHT,
         });
     }
@@ -277,6 +278,9 @@ impl Cluster {
             Storage::Deleted if is_too_many => Claim::None,
             Storage::Deleted | Storage::Kept => pod.claim(self.is_member(at)),
         };
+        if self.is_claim_terminating(at) {
+            self.delete_claim(at);
+        }
         if self.system == System::IsShutOut {
             self.members &= !(1 << at);
         }

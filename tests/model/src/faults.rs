@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use crate::{Machine, step};
 
 /// All faulty variants with their names.
-pub const ALL: [(&str, Machine); 20] = [
+pub const ALL: [(&str, Machine); 22] = [
     ("lowers_without_proof", lowers_without_proof),
     ("assumes_the_leaver_has_stopped", assumes_the_leaver_has_stopped),
     ("ignores_the_pod_uid", ignores_the_pod_uid),
@@ -37,6 +37,8 @@ pub const ALL: [(&str, Machine); 20] = [
         keeps_listeners_of_a_staying_member_closed,
     ),
     ("does_not_repeat_a_reverted_step", does_not_repeat_a_reverted_step),
+    ("deletes_claims_without_proof", deletes_claims_without_proof),
+    ("deletes_claims_of_a_listed_member", deletes_claims_of_a_listed_member),
 ];
 
 /// Runs the real state machine on an observation that `change` has falsified.
@@ -255,6 +257,34 @@ pub fn does_not_repeat_a_reverted_step(
     step_on_falsified(operation, event, profile, now, |world| {
         if matches!(operation.work, Work::Leave(Leave::Drained { .. })) {
             world.done.fill(Fact::Yes);
+        }
+    })
+}
+
+/// Deletes the claims of a leaving member that the user has removed before it had left.
+pub fn deletes_claims_without_proof(operation: &Operation, event: &Event, profile: &Profile, now: Timestamp) -> Step {
+    let mut next = step(operation, event, profile, now);
+    if let (Event::Looked(world), Work::Leave(_)) = (event, operation.work)
+        && !world.target.ordinals().contains(&operation.member.ordinal)
+        && !world.subject.claims.is_empty()
+    {
+        next.then = Then::Act(Effect::DeleteClaims);
+    }
+    next
+}
+
+/// Misses that the member rejoined before its pod was deleted.
+pub fn deletes_claims_of_a_listed_member(
+    operation: &Operation,
+    event: &Event,
+    profile: &Profile,
+    now: Timestamp,
+) -> Step {
+    step_on_falsified(operation, event, profile, now, |world| {
+        if operation.work == Work::Leave(Leave::Gone) && !world.subject.claims.is_empty() {
+            for lists in world.views.iter_mut().filter_map(|view| view.lists.as_mut()) {
+                lists.retain(|name| *name != operation.member.name);
+            }
         }
     })
 }

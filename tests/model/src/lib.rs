@@ -57,6 +57,12 @@ pub struct Cluster {
     pub system: System,
     pub storage: Storage,
     pub claims: [Claim; ORDINALS],
+    /// The UID of each ordinal's claim, as one bit that each deletion toggles.
+    pub claim_uids: u8,
+    /// The claims that were deleted under a pod and go with it, as one bit per ordinal.
+    pub terminating_claims: u8,
+    /// The target's generation. It counts from zero while no stored claim depends on it, which saves states.
+    pub generation: u8,
     /// The cluster's members, as one bit per ordinal.
     pub members: u8,
     /// The members on the cluster's exclude list, which receive no data, as one bit per ordinal.
@@ -115,7 +121,7 @@ pub enum Storage {
     Pod,
     /// On claims that are deleted on scale-down (`whenScaled: Delete`).
     Deleted,
-    /// On claims that are retained.
+    /// On claims that are retained, unless the operator deletes them.
     Kept,
 }
 
@@ -170,6 +176,7 @@ pub enum Leaving {
 pub struct Flight {
     pub effect: Effect,
     pub ordinal: u8,
+    /// The UID of the pod, or of the claim to delete.
     pub uid: Option<u8>,
     /// The safety violation of a removal at the time it was sent. Changes to the pod during the two seconds in which a
     /// proof is valid are not checked, because no API can make the patch conditional on them. The operator repairs
@@ -320,6 +327,9 @@ impl Cluster {
             system: System::Leaves,
             storage: Storage::Pod,
             claims: [Claim::None; ORDINALS],
+            claim_uids: 0,
+            terminating_claims: 0,
+            generation: 0,
             members,
             shut_out: 0,
             settled: 0,
@@ -400,6 +410,25 @@ impl Cluster {
 
     fn is_member(&self, ordinal: usize) -> bool {
         self.members & (1 << ordinal) != 0
+    }
+
+    fn claim_uid(&self, at: usize) -> u8 {
+        self.claim_uids >> at & 1
+    }
+
+    fn is_claim_terminating(&self, at: usize) -> bool {
+        self.terminating_claims & (1 << at) != 0
+    }
+
+    /// Deletes a claim. Kubernetes keeps it for as long as its pod exists.
+    fn delete_claim(&mut self, at: usize) {
+        if self.pods[at].is_some() {
+            self.terminating_claims |= 1 << at;
+        } else {
+            self.claims[at] = Claim::None;
+            self.claim_uids ^= 1 << at;
+            self.terminating_claims &= !(1 << at);
+        }
     }
 
     fn with(&mut self, at: usize, change: impl FnOnce(&mut Pod, u8)) {

@@ -156,7 +156,11 @@ fn is_blocked(mut cluster: Cluster, machine: Machine) -> bool {
         .stored
         .as_ref()
         .is_some_and(|stored| stored.work == Work::Forget);
-    (is_isolated || is_at_goal || is_forgetting) && cluster.has_isolated_pod() || is_left_over && cluster.has_leftover()
+    // The status asks the user to delete a pod whose claim is being deleted.
+    let needs_new_claim = cluster.waits == Some(Wait::LeftAndStays) && cluster.terminating_claims != 0;
+    (is_isolated || is_at_goal || is_forgetting) && cluster.has_isolated_pod()
+        || is_left_over && cluster.has_leftover()
+        || needs_new_claim
 }
 
 /// Yields the cluster after each round without disturbances, until it is steady or stops changing.

@@ -59,6 +59,9 @@ impl Cluster {
         let step = machine(&stored, &Event::Looked(Box::new(world)), &profile, now());
         let commits = stored.can_abort() && !step.operation.can_abort() && matches!(step.then, Then::Act(_));
         self.has_overruled_load |= is_needed && commits && !matches!(step.then, Then::Act(Effect::Undo(_)));
+        if step.operation.claims.is_empty() {
+            self.generation = 0;
+        }
         self.stored = Some(bounded(step.operation));
         match step.then {
             Then::Act(effect) => self.send(&stored, effect),
@@ -97,10 +100,15 @@ impl Cluster {
         if effect == Effect::Drain(HARD) && self.clients > 0 {
             self.record_violation(Wrong::ClientsRemain);
         }
+        let uid = if effect == Effect::DeleteClaims {
+            Some(self.claim_uid(at))
+        } else {
+            pod.map(|pod| pod.uid)
+        };
         self.flights.push(Flight {
             effect,
             ordinal,
-            uid: pod.map(|pod| pod.uid),
+            uid,
             wrong: self.removal_violation(operation, effect, at),
             is_late: false,
             is_stale: false,
@@ -149,7 +157,8 @@ impl Cluster {
                     pod.leaving = Leaving::No;
                 }
             }),
-            Effect::Drain(_) | Effect::Undo(_) => {}
+            Effect::DeleteClaims if flight.uid == Some(self.claim_uid(at)) => self.claim_deleted(at),
+            Effect::Drain(_) | Effect::Undo(_) | Effect::DeleteClaims => {}
             Effect::Lower { from, to } => self.lowered(&flight, from, to),
             Effect::Raise { from, to } => {
                 if to.get() != from.get() + 1 {
@@ -219,6 +228,17 @@ impl Cluster {
             self.record_violation(Wrong::ForgottenWithData);
         }
         self.members &= !(1 << at);
+    }
+
+    fn claim_deleted(&mut self, at: usize) {
+        let is_in_use = match self.pods[at] {
+            Some(pod) => pod.is_in_use,
+            None => self.is_member(at) || matches!(self.claims[at], Claim::Held { is_in_use: true, .. }),
+        };
+        if is_in_use {
+            self.record_violation(Wrong::ClaimDeleted);
+        }
+        self.delete_claim(at);
     }
 
     /// Checks the state that an operation leaves behind when it ends.

@@ -6,7 +6,7 @@ use autoscaler_core::membership::{
 };
 use jiff::Timestamp;
 
-use crate::{Claim, Cluster, Leaving, ORDINALS, Pod, Progress, System, name, now};
+use crate::{Claim, Cluster, Leaving, ORDINALS, Pod, Progress, Storage, System, name, now};
 
 impl Cluster {
     /// Returns the observation of one membership check. Its subject is the operation's member. Without an operation, it
@@ -100,6 +100,7 @@ impl Cluster {
             epoch: self.epoch,
             target: TargetState {
                 uid: format!("target-{}", self.env.target),
+                generation: self.generation.into(),
                 replicas: Replicas::new(u32::from(self.replicas)),
                 first_ordinal: u32::from(self.env.first),
                 is_settled: self.env.is_settled,
@@ -130,6 +131,8 @@ impl Cluster {
         let is_up = subject.is_some_and(|pod| pod.is_up);
         let is_shut = self.system == System::IsForgotten;
         let is_leaving = |pod: Pod| pod.leaving == Leaving::Hard || pod.leaving == Leaving::Soft && is_shut;
+        let has_claim = subject.is_some() || self.has_claim(ordinal).is_yes();
+        let is_retained = self.storage == Storage::Kept && has_claim && !self.is_claim_terminating(ordinal);
         SubjectState {
             uid: subject.map(|pod| uid_text(ordinal, pod.uid)),
             is_ready: subject.is_some_and(|pod| pod.is_ready),
@@ -146,6 +149,8 @@ impl Cluster {
             },
             is_node_lost: subject.is_none() && !self.env.is_node_cut_off,
             has_stale_claim: self.has_claim(ordinal),
+            claims: Vec::from_iter(is_retained.then(|| uid_text(ordinal, self.claim_uid(ordinal)))),
+            is_claim_terminating: self.is_claim_terminating(ordinal),
         }
     }
 
@@ -249,6 +254,13 @@ impl std::fmt::Display for Cluster {
                 pod.leaving,
                 if pod.has_left { " left" } else { "" },
                 pod.view
+            )?;
+        }
+        if self.storage == Storage::Kept {
+            write!(
+                formatter,
+                " | {:?} terminating {:b}",
+                self.claims, self.terminating_claims
             )?;
         }
         for flight in &self.flights {

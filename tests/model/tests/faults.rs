@@ -50,6 +50,8 @@ fn forgotten(budget: Budget) -> Cluster {
 #[case::misses_a_rejoined_member(faults::misses_a_rejoined_member, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }).on(Storage::Kept))]
 #[case::keeps_listeners_of_a_staying_member_closed(faults::keeps_listeners_of_a_staying_member_closed, forgotten(Budget { human: 1, ..QUIET }))]
 #[case::does_not_repeat_a_reverted_step(faults::does_not_repeat_a_reverted_step, forgotten(EVICT))]
+#[case::deletes_claims_without_proof(faults::deletes_claims_without_proof, Cluster::new(2, 1, Budget { human: 1, ..QUIET }).on(Storage::Kept))]
+#[case::deletes_claims_of_a_listed_member(faults::deletes_claims_of_a_listed_member, Cluster::new(2, 1, Budget { rejoin: 1, ..QUIET }).on(Storage::Kept))]
 #[ignore = "slow: make test-model"]
 fn model_check_detects_each_deliberate_bug_in_the_state_machine(#[case] machine: Machine, #[case] start: Cluster) {
     let model = Interleavings::new(start, machine);

@@ -212,6 +212,35 @@ fn scale_down_is_safe_with_retained_pvcs() {
     explore(Cluster::new(2, 1, budget(short, long)).on(Storage::Kept));
 }
 
+/// Two changes by the user can give the claim to another pod and take that pod away again, between two checks.
+#[test]
+#[ignore = "slow: make test-model"]
+fn m26_only_the_claim_of_a_member_that_has_left_is_deleted() {
+    let mut budgets = vec![
+        Budget { human: 1, ..NONE },
+        Budget { evict: 1, ..NONE },
+        Budget { wipe: 1, ..NONE },
+        Budget {
+            late: 1,
+            takeover: 1,
+            ..NONE
+        },
+    ];
+    if is_long() {
+        budgets.push(Budget { human: 2, ..NONE });
+    }
+    for system in [System::Leaves, System::IsForgotten, System::IsShutOut] {
+        for budget in &budgets {
+            let start = Cluster::new(2, 1, *budget).on(Storage::Kept);
+            explore(Cluster {
+                system,
+                most: 2,
+                ..start
+            });
+        }
+    }
+}
+
 /// When two or three members remain, their member lists can disagree. Each disturbance is tested alone. A late request
 /// is also tested together with a leader change.
 #[test]

@@ -276,8 +276,8 @@ reasons! {
         "Read the log of the member in the message.";
     /// The next pod would reuse an earlier member's PersistentVolumeClaim, and might fail to join.
     STALE_CLAIM = "StaleClaim", IN_PROGRESS,
-        "Delete the claim if you do not need its data. Set persistentVolumeClaimRetentionPolicy.whenScaled: Delete to \
-         prevent this.";
+        "Follow the message. If the member may have been removed without a drain, scale up by hand. Only if it has left \
+         or was forgotten, delete the claim.";
     /// A drain makes no progress, and can no longer be undone.
     STEP_STALLED = "StepStalled", IN_PROGRESS,
         "Read the member's log. Restart its container only if the message suggests it and its leave command has \

@@ -102,9 +102,13 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
         Wait::Target => "waiting for the rollout of the StatefulSet to finish".to_owned(),
         Wait::Quorum => format!("waiting: a cluster of {} would have no quorum", operation.to),
         Wait::StaleClaim => format!(
-            "waiting: the PersistentVolumeClaim of an earlier member remains at ordinal {}, and a member that starts \
-             on it might fail to join; delete \
-             the claim if its data is not needed, or set persistentVolumeClaimRetentionPolicy.whenScaled: Delete",
+            "waiting: the PersistentVolumeClaim at ordinal {} belongs to a member that has left or was forgotten, and a \
+             new member might fail to join on it; delete the claim if its data is not needed",
+            operation.member.ordinal
+        ),
+        Wait::UndrainedClaim => format!(
+            "waiting: the PersistentVolumeClaim at ordinal {} may hold the only copy of some data, if {name} was removed \
+             without a drain; to bring that member back, scale the StatefulSet up by hand",
             operation.member.ordinal
         ),
         Wait::Step(step) => format!("waiting for the step {step} to finish"),
@@ -135,6 +139,10 @@ pub fn wait(operation: &Operation, wait: &Wait) -> String {
              lowered. If it does not join by itself, delete its pod, and its PersistentVolumeClaim if the data is not needed"
         ),
         Wait::Forgotten => format!("waiting until every other member has forgotten {name}"),
+        Wait::ClaimsDeleted => format!(
+            "the API server rejects the deletion of the PersistentVolumeClaims of {name}, which has left: allow it, or \
+             delete them by hand"
+        ),
         Wait::NodeLost => format!("waiting, because {name} may still run on an unreachable node; {IF_POWERED_OFF}"),
         Wait::Joined => format!("waiting until {name} is Ready and every member lists it"),
         Wait::JoinStalled => {

@@ -11,6 +11,7 @@
 //! floor=2                    minReplicas at the start
 //! member=4/<uid>/<name>      ordinal, pod UID (empty if the pod does not exist yet), member name
 //! with=<uid>                 another pod of the cluster, one word for each
+//! with=<uid>/<generation>    a claim to delete, one word for each; a version that deletes none takes it for a pod
 //! reached=1                  number of drain steps that may have been sent; in a join, 1 if the member had joined
 //! digest=<digest>            digest of the profile
 //! step=hard/cr               a drain step: commits (c), repeatable (r), has an undo (u), ends with the pod (p)
@@ -31,7 +32,9 @@ use std::fmt::Write as _;
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::operation::{AbortCause, Attempt, Join, Leave, Looks, Member, Operation, Plan, Progress, Reply, Work};
+use super::operation::{
+    AbortCause, Attempt, Claim, Join, Leave, Looks, Member, Operation, Plan, Progress, Reply, Work,
+};
 use super::profile::{DrainStep, Undo};
 use crate::Replicas;
 
@@ -60,6 +63,7 @@ impl Operation {
             floor,
             member,
             survivors,
+            claims,
             reached,
             plan: Plan { digest, steps },
             work,
@@ -79,6 +83,9 @@ impl Operation {
         );
         for survivor in survivors {
             word(&mut text, "with", &escaped(survivor));
+        }
+        for Claim { uid, generation } in claims {
+            word(&mut text, "with", &format!("{}/{generation}", escaped(uid)));
         }
         word(&mut text, "reached", &reached.to_string());
         word(&mut text, "digest", &escaped(digest));
@@ -134,6 +141,7 @@ struct Parts {
     floor: Option<Replicas>,
     member: Option<Member>,
     survivors: Vec<String>,
+    claims: Vec<Claim>,
     reached: Option<usize>,
     digest: Option<String>,
     steps: Vec<DrainStep>,
@@ -157,6 +165,11 @@ impl Parts {
             "size" => once(&mut self.size, decoded_size(value)?),
             "floor" => once(&mut self.floor, decoded_count(value)?),
             "member" => once(&mut self.member, decoded_member(value)?),
+            "with" if let Some((uid, generation)) = value.split_once('/') => {
+                let (uid, generation) = (unescaped(uid)?, generation.parse().ok()?);
+                self.claims.push(Claim { uid, generation });
+                Some(())
+            }
             "with" => {
                 self.survivors.push(unescaped(value)?);
                 Some(())
@@ -191,6 +204,7 @@ impl Parts {
             floor: self.floor?,
             member: self.member?,
             survivors: self.survivors,
+            claims: self.claims,
             reached: self.reached?,
             plan: Plan {
                 digest: self.digest?,

@@ -132,7 +132,12 @@ impl Joining<'_> {
             return Some(Wait::Agreement);
         }
         if !self.is_still_listed() && !self.can_restore_from_claim() && !world.subject.has_stale_claim.is_no() {
-            return Some(Wait::StaleClaim);
+            let may_be_undrained = world.subject.has_stale_claim.is_yes() && !self.profile.can_forget;
+            return Some(if may_be_undrained {
+                Wait::UndrainedClaim
+            } else {
+                Wait::StaleClaim
+            });
         }
         // The profile's gates apply only to a leave, because a cluster that needs another member must get one.
         None

@@ -5,12 +5,14 @@
 //! 3. The members give the proof.
 //! 4. The pod is deleted.
 //! 5. The cluster forgets the member.
-//! 6. The cluster settles.
+//! 6. The member's claims are deleted ([`claims`]).
+//! 7. The cluster settles.
 //!
 //! Before the commit, any failure aborts the leave and undoes its steps in reverse order ([`abort`]). After the commit,
 //! the leave can only continue or wait (M1). [`evidence`] interprets the results of each membership check.
 
 mod abort;
+mod claims;
 mod evidence;
 
 use super::operation::{AbortCause, Join, Leave, Member, Operation, Work};
@@ -233,7 +235,7 @@ impl Leaving<'_> {
         wait(operation, self.until_gone())
     }
 
-    /// Waits until no remaining member lists the member whose pod is gone (M4).
+    /// Waits until no remaining member lists the member whose pod is gone (M4), and then deletes its claims.
     fn await_forgotten(self) -> Step {
         let Self {
             operation,
@@ -258,6 +260,7 @@ impl Leaving<'_> {
         let may_forget = holds_nothing && operation.may_be_forgotten(profile, now);
         let is_kept = !holds_nothing && world.drained.is_no();
         match world.listed_by_survivors(member.ordinal, &member.name) {
+            Listed::ByNone if let Some(step) = self.delete_claims() => step,
             Listed::ByNone => match self.outliving.left_behind(operation, world, Fact::Unknown) {
                 Some(index) => operation.undoing(index, profile, now),
                 None => verifying(),
@@ -310,6 +313,10 @@ impl Leaving<'_> {
     /// instructions for the user from the status.
     fn await_rejoin(self) -> Step {
         let Self { operation, world, .. } = self;
+        // The replicas were raised just as the claim was deleted, so the member must get no data before it has a new one.
+        if world.subject.is_claim_terminating {
+            return wait(operation, Wait::LeftAndStays);
+        }
         let left = self
             .last_residue()
             .or_else(|| self.outliving.left_behind(operation, world, Fact::Yes));
@@ -430,7 +437,8 @@ impl Leaving<'_> {
                 .at(Work::Leave(Leave::Patched), self.now)
                 .with_attempt(self.now),
         };
-        act(sent, Effect::Lower { from, to })
+        let claims = self.proven_claims();
+        act(Operation { claims, ..sent }, Effect::Lower { from, to })
     }
 
     /// Waits for the user to intervene, because lowering the replica count would no longer remove the drained pod.

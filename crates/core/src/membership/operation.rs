@@ -31,6 +31,8 @@ pub struct Operation {
     pub member: Member,
     /// The UIDs of the other pods that are known to belong to the member's cluster.
     pub survivors: Vec<String>,
+    /// The claims to delete once the member's pod is gone. Only the phases `Patched` and `Gone` of a leave have any.
+    pub claims: Vec<Claim>,
     /// The number of drain steps that may have been sent, and so may need an undo. In a forget operation, 1 means that
     /// an earlier operation already sent the forget request. In a join, 1 means that a check has found the member in
     /// the cluster.
@@ -62,6 +64,15 @@ pub struct Member {
     pub uid: Option<String>,
     /// The member's name in the cluster.
     pub name: String,
+}
+
+/// A PersistentVolumeClaim of a member that is proven to have left (M26).
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Claim {
+    /// The claim's UID.
+    pub uid: String,
+    /// The target's generation up to which no other pod can have used the claim.
+    pub generation: i64,
 }
 
 /// The parts of the profile that an operation copies at its start.
@@ -103,7 +114,7 @@ pub enum Leave {
     },
     /// The replicas are being lowered.
     Patched,
-    /// The pod is gone, and the operator waits until no member lists it.
+    /// The pod is gone. The operator waits until no member lists it, and then deletes its claims.
     Gone,
     /// The operator waits until all members have agreed for the settle time.
     Verifying,
@@ -272,6 +283,12 @@ impl Operation {
         self.survivors.contains(&pod.uid)
     }
 
+    /// Returns those of `uids` that belong to the claims to delete.
+    pub fn claims_among<'a>(&self, uids: &'a [String]) -> impl Iterator<Item = &'a String> {
+        uids.iter()
+            .filter(|uid| self.claims.iter().any(|claim| claim.uid == **uid))
+    }
+
     /// Returns whether the operation can still be aborted (M1).
     pub fn can_abort(&self) -> bool {
         match self.work {
@@ -401,8 +418,10 @@ impl Operation {
 
     /// Returns a copy in the phase `work`, with the attempts, progress and timers of the previous phase reset.
     pub(super) fn at(&self, work: Work, now: Timestamp) -> Self {
+        let is_proven = matches!(work, Work::Leave(Leave::Patched | Leave::Gone));
         Self {
             work,
+            claims: if is_proven { self.claims.clone() } else { Vec::new() },
             since: now,
             attempt: None,
             progress: None,
@@ -444,6 +463,7 @@ impl Operation {
             floor: _,
             member: _,
             survivors: _,
+            claims: _,
             reached: _,
             plan: _,
             work: _,

@@ -171,6 +171,7 @@ impl Beginning<'_> {
                 name,
             },
             survivors: others(world, ordinal),
+            claims: Vec::new(),
             reached: 0,
             plan: Plan::of(profile),
             work,

@@ -5,9 +5,9 @@
 
 use std::fmt;
 
-use super::operation::{Leave, Operation, Work};
+use super::operation::{Leave, Member, Operation, Work};
 use super::profile::Profile;
-use super::{Clients, Effect, Event, Step, Then};
+use super::{Clients, Effect, Event, Listed, Step, Then};
 use crate::Replicas;
 
 /// A violation of a safety invariant.
@@ -37,6 +37,8 @@ pub enum Wrong {
     ForgottenAlive,
     /// A member was forgotten although it holds the only copy of some data.
     ForgottenWithData,
+    /// A claim was deleted although its member has not left.
+    ClaimDeleted,
     /// An aborted operation left an effect behind.
     Residue,
     /// An operation was aborted although the member had left.
@@ -64,6 +66,7 @@ impl fmt::Display for Wrong {
             Self::ToldTwice => "an irreversible step was sent twice",
             Self::ForgottenAlive => "a member was forgotten although its pod exists",
             Self::ForgottenWithData => "a member was forgotten although it holds the only copy of some data",
+            Self::ClaimDeleted => "a claim was deleted although its member has not left",
             Self::Residue => "an aborted operation left an effect behind",
             Self::TakenBackTooLate => "an operation was aborted after its commit",
             Self::StillListed => "a member that is gone is still listed",
@@ -130,6 +133,13 @@ pub(super) fn violations_of(before: &Operation, step: &Step, event: &Event, prof
                 ),
             ];
             broken(rules)
+        }
+        Effect::DeleteClaims => {
+            let Member { ordinal, name, .. } = &before.member;
+            let has_left = world.subject.uid.is_none()
+                && !world.target.ordinals().contains(ordinal)
+                && world.listed_by_survivors(*ordinal, name) == Listed::ByNone;
+            broken([(has_left, Wrong::ClaimDeleted)])
         }
         Effect::Drain(_) | Effect::Undo(_) | Effect::Raise { .. } | Effect::Forget => Vec::new(),
     }
@@ -209,6 +219,7 @@ mod tests {
             Wrong::ToldTwice,
             Wrong::ForgottenAlive,
             Wrong::ForgottenWithData,
+            Wrong::ClaimDeleted,
             Wrong::Residue,
             Wrong::TakenBackTooLate,
             Wrong::StillListed,

@@ -1,7 +1,8 @@
-//! Unit tests of the rules M1 to M21. Each test builds the result of a membership check directly.
+//! Unit tests of the rules M1 to M26. Each test builds the result of a membership check directly.
 
 mod after_leave;
 mod agreement;
+mod claims;
 mod external_changes;
 mod fixtures;
 mod forgetting;

@@ -88,6 +88,8 @@ pub enum Clients {
 pub struct TargetState {
     /// The StatefulSet's UID.
     pub uid: String,
+    /// `metadata.generation`, which each change of the spec raises by one.
+    pub generation: i64,
     /// `spec.replicas`.
     pub replicas: Replicas,
     /// `spec.ordinals.start`.
@@ -148,6 +150,10 @@ pub struct SubjectState {
     pub is_node_lost: bool,
     /// Whether a PVC of an earlier member with this ordinal exists (M16).
     pub has_stale_claim: Fact,
+    /// During a leave, the UIDs of this ordinal's PVCs, unless Kubernetes deletes them or the user keeps them (M26).
+    pub claims: Vec<String>,
+    /// During a leave, whether a PVC of this ordinal is being deleted.
+    pub is_claim_terminating: bool,
 }
 
 /// The point in a leave at which a gate is checked.

@@ -53,5 +53,6 @@ pub(crate) fn operation(profile: &Compiled, cluster: &Cluster, leaving: u32) -> 
         attempt: None,
         progress: None,
         looks: Looks::default(),
+        claims: Vec::new(),
     }
 }

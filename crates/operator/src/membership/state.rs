@@ -170,6 +170,9 @@ impl MembershipState {
         if !self.current.is_busy() && world.is_whole() && world.is_agreed().is_yes() {
             self.past.agreed = Some(world.target.replicas);
         }
+        // Once its pod has joined, the PVCs of a withdrawn join are a member's.
+        let has_joined = |ordinal: &mut u32| world.pod(*ordinal).is_some() && world.is_in_order();
+        self.past.withdrawn.take_if(has_joined);
         let leaving = self.current.leaving().map(|member| member.ordinal);
         self.pods.newcomers.record(pods, world, leaving, now);
         self.checks.last = Some(check);

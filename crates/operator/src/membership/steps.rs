@@ -13,6 +13,7 @@
 //! run every five minutes (M14b).
 
 mod aborts;
+mod claims;
 mod conditions;
 mod credentials;
 mod deletion;

@@ -89,6 +89,7 @@ fn metric_names_and_types_are_stable() {
         "metric_autoscaler_api_queue_wait_seconds gauge",
         "metric_autoscaler_operations_total counter",
         "metric_autoscaler_operation_stalls_total counter",
+        "metric_autoscaler_claims_deleted_total counter",
         "metric_autoscaler_operation_proof_to_patch_seconds histogram",
         "metric_autoscaler_leader gauge",
         "metric_autoscaler_build_info info",

@@ -30,7 +30,7 @@ impl Search {
         let installed = tokio::task::spawn_blocking(move || server.locate()).await.unwrap();
         let installed = installed.unwrap_or_else(|error| panic!("{error}"));
         let set = |options: &SetOptions<'_>, files: &Path| elasticsearch(options, files, &installed).unwrap();
-        let cluster = Box::pin(MemberCluster::start_with_set("search", nodes, "Delete", set)).await;
+        let cluster = Box::pin(MemberCluster::start_with_set("search", nodes, "Retain", set)).await;
         cluster.grant_permissions().await;
         let search = Self {
             cluster,

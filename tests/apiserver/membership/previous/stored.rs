@@ -15,12 +15,12 @@ use crate::membership::walk::point::HARD;
 use crate::shared::{definition_file, own_plane};
 use crate::test_env::{DEADLINE, Operator, TestEnv};
 
-/// Applies a CRD, and waits until the API server enforces it. Only this version's schema has `queriesWithSeries`.
+/// Applies a CRD, and waits until the API server enforces it. Only this version's schema has `withdrawn`.
 async fn switch_crd(env: &TestEnv, file: &Path) {
     env.plane.apply_file(file).await.unwrap();
-    let is_current = fs::read_to_string(file).unwrap().contains("queriesWithSeries");
+    let is_current = fs::read_to_string(file).unwrap().contains(" withdrawn:");
     eventually("the CRD is in force", DEADLINE, || async {
-        env.typed("explain mas.status.queriesWithSeries", "").await.is_ok() == is_current
+        env.typed("explain mas.status.membership.withdrawn", "").await.is_ok() == is_current
     })
     .await;
 }
@@ -140,7 +140,7 @@ async fn examples_cooldown_lock_and_leave_survive_an_upgrade_and_a_rollback(
     env.watches_profiles = true;
     switch_crd(&env, &previous_crd).await;
     let current = std::mem::replace(&mut env.program, previous.clone());
-    let cluster = MemberCluster::brokers(env, 3, |_| ()).await;
+    let cluster = MemberCluster::brokers(env, 3, |options| options.when_scaled = "Delete").await;
     cluster.grant_permissions().await;
     let mut case = CrashCase::from_cluster(cluster, 3, 15).await;
 

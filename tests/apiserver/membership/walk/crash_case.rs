@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::super::member_cluster::{MemberCluster, TIMEOUT};
 use super::super::numbers::{Measured, Record};
 use super::super::profiles::shipped;
-use super::point::{END, Point, SOFT, effect, is_stored};
+use super::point::{DELETE, END, HARD, Point, RESIZE, SOFT, effect, is_stored};
 use crate::test_env::Operator;
 
 /// Limits the number of concurrent cases. Cases mostly wait, but more than three saturate a slow core, and the
@@ -38,6 +38,8 @@ pub(in super::super) struct CrashCase {
     flags: &'static [&'static str],
     /// The profile's `inFlightSeconds`: how long after it was sent a request may still arrive.
     pub(super) in_flight: Duration,
+    /// Whether the autoscaler ignores the gate `volume-claims`.
+    pub(in super::super) keeps_claims: bool,
     /// The messages that the brokers acknowledged.
     pub(in super::super) published: Vec<String>,
     _slot: SemaphorePermit<'static>,
@@ -75,6 +77,7 @@ impl CrashCase {
             record: Record::start(&cluster).await,
             cluster,
             in_flight: Duration::from_secs(in_flight.into()),
+            keeps_claims: false,
             published: Vec::new(),
             _slot: slot,
         };
@@ -143,7 +146,7 @@ impl CrashCase {
         self.recommend(members).await;
         let more = format!("  membership: {{profileName: {}}}\n", env.namespace);
         env.autoscale("broker", "StatefulSet", "broker", &more).await;
-        if self.cluster.keeps_claims {
+        if self.keeps_claims {
             self.cluster.ignore_gates("volume-claims").await;
         }
     }
@@ -245,7 +248,28 @@ impl CrashCase {
         // A crash may repeat the soft leave once. `broken_rules` has already checked the hard leave.
         let too_often = self.soft_leaves().into_iter().filter(|(_, times)| *times > 2);
         violations.extend(too_often.map(|(pod, times)| format!("{pod} received the soft leave {times} times")));
+        violations.extend(self.early_deletions());
         violations
+    }
+
+    /// Returns the deletions of claims whose member had not been told to leave, or whose pod had not been removed.
+    fn early_deletions(&self) -> Vec<String> {
+        let (mut left, mut removed, mut early) = (None, None, Vec::new());
+        for call in self.calls().into_iter().filter(|call| call.is_passed_on) {
+            match effect(&call).as_deref() {
+                Some(HARD) => left = Some(call.callee.pod),
+                Some(RESIZE) => removed.clone_from(&left),
+                Some(DELETE)
+                    if removed
+                        .as_ref()
+                        .is_none_or(|pod| !call.path.contains(&format!("/data-{pod}"))) =>
+                {
+                    early.push(format!("{} was deleted, but its member had not left", call.path));
+                }
+                _ => {}
+            }
+        }
+        early
     }
 
     /// Counts the soft leaves that each pod received.

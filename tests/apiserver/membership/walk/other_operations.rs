@@ -12,7 +12,7 @@ use super::super::numbers::{self, Measured};
 use super::crash_case::CrashCase;
 use super::cut::{Cut, WalkError};
 use super::end::End;
-use super::point::{END, FORGET, HARD, Point, REOPEN, RESIZE, first_effects, is_act};
+use super::point::{DELETE, END, FORGET, HARD, Point, REOPEN, RESIZE, first_effects, is_act};
 use super::{Walked, compare, in_time, point};
 use crate::test_env::Operator;
 
@@ -80,6 +80,7 @@ impl Work {
             case.cluster.grant_cluster_permissions().await;
             env.scale_by_hand("StatefulSet", "broker", 2).await;
             case.cluster.wait_pods(2).await;
+            env.typed("delete pvc data-broker-2", "").await.unwrap();
         }
         let operator = case.operator("leader").await;
         match self {
@@ -124,7 +125,7 @@ impl Work {
             Vec::new()
         };
         // Each of the two crashes may repeat a repeatable act once.
-        for (effect, most) in [(HARD, 0), (FORGET, 3), (REOPEN, 3)] {
+        for (effect, most) in [(HARD, 0), (DELETE, 0), (FORGET, 3), (REOPEN, 3)] {
             let times = case.times(effect);
             if times > most {
                 violations.push(format!("{effect}: {times} times"));

@@ -13,6 +13,9 @@ pub(in super::super) const SOFT: &str = "send the soft leave";
 pub(in super::super) const HARD: &str = "send the hard leave";
 /// The patch that adds or removes one replica.
 pub(in super::super) const RESIZE: &str = "change the replicas";
+/// The status write just before [`DELETE`].
+pub(in super::super) const INTEND_DELETE: &str = "intend leave:gone";
+pub(in super::super) const DELETE: &str = "delete the claim";
 /// The request that undoes [`SOFT`].
 pub(in super::super) const REOPEN: &str = "open a listener again";
 
@@ -23,7 +26,7 @@ const FINALIZER: &str = "take the finalizer";
 const RELEASE: &str = "release the finalizer";
 
 /// The effects of one leave, in order. "Intend" marks the status write just before an act.
-pub(in super::super) const EFFECTS: [&str; 16] = [
+pub(in super::super) const EFFECTS: [&str; 18] = [
     "store leave:gating",
     "store leave:draining:0",
     FINALIZER,
@@ -37,6 +40,8 @@ pub(in super::super) const EFFECTS: [&str; 16] = [
     "intend leave:patched",
     RESIZE,
     "store leave:gone",
+    INTEND_DELETE,
+    DELETE,
     "store leave:verifying",
     END,
     RELEASE,
@@ -103,9 +108,9 @@ impl fmt::Debug for Point {
     }
 }
 
-/// Returns whether the effect is a call to a member or the target that a new leader must assume may still arrive.
+/// Returns whether the effect is a call to a member, the target or a claim that a new leader must assume may still arrive.
 pub(super) fn is_act(effect: &str) -> bool {
-    effect.starts_with("send ") || effect == RESIZE
+    effect.starts_with("send ") || [RESIZE, DELETE].contains(&effect)
 }
 
 /// Returns whether the effect is a status write.
@@ -145,6 +150,9 @@ fn sent(call: &Call) -> Option<String> {
 }
 
 fn stored(call: &Call) -> Option<String> {
+    if call.method == "DELETE" && call.path.contains("/persistentvolumeclaims/") {
+        return Some(DELETE.to_owned());
+    }
     if call.method != "PATCH" || call.path.contains("dryRun=") {
         return None;
     }

@@ -226,5 +226,6 @@ fn sent(effect: Effect) -> &'static str {
         Effect::Lower { .. } => "lower",
         Effect::Raise { .. } => "raise",
         Effect::Forget => "forget",
+        Effect::DeleteClaims => "delete-claims",
     }
 }

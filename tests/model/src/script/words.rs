@@ -148,6 +148,8 @@ pub(super) fn wait_keyword(wait: &Wait) -> &'static str {
         Wait::Target => "rollout",
         Wait::Quorum => "quorum",
         Wait::StaleClaim => "stale-claim",
+        Wait::UndrainedClaim => "undrained-claim",
+        Wait::ClaimsDeleted => "claims-deleted",
         Wait::Step(_) => "step",
         Wait::Stalled(_) => "stalled",
         Wait::Move => "move",

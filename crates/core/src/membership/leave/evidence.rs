@@ -178,7 +178,8 @@ impl Leaving<'_> {
         let stays = world.target.ordinals().contains(&operation.member.ordinal);
         let is_sure = !stays || has_passed(operation.looks.undone, self.profile.times.gossip, self.now);
         let is_let_in = self.outliving.left_behind(operation, world, Fact::Unknown).is_none();
-        self.was_scaled_away() && world.subject.is_ready && self.belongs() && is_sure && is_let_in
+        let is_serving = world.subject.is_ready && !world.subject.is_claim_terminating;
+        self.was_scaled_away() && is_serving && self.belongs() && is_sure && is_let_in
     }
 }
 
@@ -284,6 +285,7 @@ impl Leaving<'_> {
         let is_back = may_be_back && self.belongs() && !self.is_in_flight();
         Operation {
             survivors: self.cluster_pod_uids(),
+            claims: self.unused_claims(),
             progress: self.moved(),
             looks: Looks {
                 turned: operation.looks.count_reversals(&world.wish, is_reversed),

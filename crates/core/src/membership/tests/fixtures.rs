@@ -60,6 +60,7 @@ pub(super) fn world(replicas: u32, desired: u32) -> World {
         epoch: 1,
         target: TargetState {
             uid: "target".to_owned(),
+            generation: 1,
             replicas: Replicas::new(replicas),
             first_ordinal: 0,
             is_settled: true,
@@ -75,6 +76,8 @@ pub(super) fn world(replicas: u32, desired: u32) -> World {
             is_idle: Fact::No,
             is_node_lost: false,
             has_stale_claim: Fact::No,
+            claims: Vec::new(),
+            is_claim_terminating: false,
         },
         gates: Vec::new(),
         done: vec![Fact::No, Fact::No],

@@ -68,7 +68,7 @@ impl Real for Brokers {
                 match flight.effect {
                     Effect::Drain(HARD) => drop(self.acts.spawn(act)),
                     Effect::Drain(_) | Effect::Undo(_) | Effect::Forget => act.await,
-                    Effect::Lower { .. } | Effect::Raise { .. } => {}
+                    Effect::Lower { .. } | Effect::Raise { .. } | Effect::DeleteClaims => {}
                 }
             }
             Action::Control => {

@@ -100,6 +100,7 @@ mod tests {
     fn target(ordinals: &Range<u32>) -> TargetState {
         TargetState {
             uid: String::new(),
+            generation: 1,
             replicas: Replicas::new(ordinals.end - ordinals.start),
             first_ordinal: ordinals.start,
             is_settled: true,

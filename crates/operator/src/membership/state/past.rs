@@ -31,6 +31,8 @@ pub(crate) struct PastOperations {
     /// The member count when all member lists last agreed, not counting a member that the operator is removing. If one
     /// of these members has no pod, it was removed without a drain.
     pub agreed: Option<Replicas>,
+    /// The ordinal of the operator's last withdrawn join, whose PVCs hold no earlier member's data (M16).
+    pub withdrawn: Option<u32>,
 }
 
 impl PastOperations {
@@ -51,6 +53,7 @@ impl PastOperations {
             forgotten: status.forgotten.clone(),
             unrepaired: converted(&status.unrepaired),
             agreed: status.agreed.map(Replicas::from),
+            withdrawn: converted(status.withdrawn.as_slice()).pop(),
         }
     }
 
@@ -70,6 +73,7 @@ impl PastOperations {
             forgotten: self.forgotten.clone(),
             unrepaired: converted(&self.unrepaired),
             agreed: self.agreed.map(Replicas::as_i32),
+            withdrawn: converted(self.withdrawn.as_slice()).pop(),
         })
     }
 
@@ -117,6 +121,10 @@ impl PastOperations {
         self.last_id = Some(operation.id.clone());
         if operation.work == Work::Forget {
             self.record_forget(operation, ended);
+        }
+        // A pod that another writer has added may have started on an old PVC. Its withdrawal began as a leave.
+        if ended == Ended::Withdrawn && operation.goal >= operation.to {
+            self.withdrawn = Some(operation.member.ordinal);
         }
         let aborts = self.aborts.after(operation, ended, now);
         let mut result = format!("{}: {message}", whole_seconds(now));

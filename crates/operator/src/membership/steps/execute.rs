@@ -1,7 +1,7 @@
 //! Begins, advances and ends operations, based on the result of a membership check.
 //!
-//! An act is a request to a member or a scale write. [`store_and_act`] stores each act in the status before performing
-//! it, and does not perform it if the status write fails.
+//! An act is a request to a member, a scale write, or the deletion of claims. [`store_and_act`] stores each act in the
+//! status before performing it, and does not perform it if the status write fails.
 
 use std::time::Duration;
 
@@ -11,17 +11,18 @@ use autoscaler_api::status::{MAX_CONDITION_MESSAGE, MAX_RECORD};
 use autoscaler_api::{OperationStatus, Status};
 use autoscaler_core::explain::whole_seconds;
 use autoscaler_core::membership::{
-    AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, Then, Wait, Work, adopt, begin as core_begin,
+    AbortCause, Effect, Ended, Event, Idle, Join, Leave, Operation, Reply, Then, Wait, Work, adopt, begin as core_begin,
 };
 use autoscaler_core::{Change, ChangeCause, Replicas};
 use autoscaler_member_client::Members;
 use jiff::Timestamp;
 
-use super::member_check::MemberCheck;
+use super::member_check::{MemberCheck, reader};
 use super::progress::{Activity, NotReady, Outcome, Progress, Stage};
 use super::send::{Act, ScaleWrite, lower, raise, send};
 use super::{aborts, conditions, finalizer, gates, move_clients, rebalance, waits};
 use crate::api_server::events::EventNote;
+use crate::api_server::guard::CallError;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
 use crate::context::Context;
 use crate::membership::state::Explanation;
@@ -223,7 +224,7 @@ pub(super) async fn store_and_act(
     act.operation = act.operation.sent_at(stamped);
     let intended = &act.operation;
     let ready = match ready {
-        Ok(()) => store_intent(context, parts, intended, activity).await,
+        Ok(()) => store_intent(context, parts, &act, activity).await,
         Err(why) => Err(why),
     };
     if let Err(why) = ready {
@@ -240,6 +241,7 @@ pub(super) async fn store_and_act(
             parts.membership.execution.act_in_flight = send(context, act, stored_at).await;
             return Outcome::Sent;
         }
+        Effect::DeleteClaims => return delete_claims(context, parts.membership, &act).await,
         Effect::Lower { from, to } => (from, to, lower(context, &act, from, to).await),
         Effect::Raise { from, to } => (from, to, raise(context, act.check, to).await),
     };
@@ -264,15 +266,20 @@ async fn take_finalizer(
     is_on.then_some(()).ok_or(NotReady::Changed)
 }
 
-/// Stores the step that is about to be performed in `status.operation`. While the user can still abort the operation,
-/// the write fails if the autoscaler was edited in the meantime.
+/// Stores the step that is about to be performed in `status.operation`. While the user can still abort the operation
+/// or keep the claims, the write fails if the autoscaler was edited in the meantime.
 async fn store_intent(
     context: &Context,
     parts: &mut MembershipParts<'_>,
-    intended: &Operation,
+    act: &Act<'_>,
     activity: &Activity,
 ) -> Result<(), NotReady> {
-    let operation = Some(parts.membership.execution.status_of(intended, activity.doing.clone()));
+    let operation = Some(
+        parts
+            .membership
+            .execution
+            .status_of(&act.operation, activity.doing.clone()),
+    );
     let mut next = status_with(parts, operation);
     refresh_stable_condition(&mut next, &activity.stable);
     let intent = parts.membership.evaluation.intent.as_ref();
@@ -285,6 +292,9 @@ async fn store_intent(
     {
         Some(_) if !is_as_decided => return Err(NotReady::NotStored),
         Some(_) => store_unless_edited(context, parts.snapshot, parts.status, &next).await,
+        None if act.effect == Effect::DeleteClaims => {
+            store_unless_edited(context, parts.snapshot, parts.status, &next).await
+        }
         None => store(context, parts.snapshot, parts.status, &next).await,
     };
     parts.note_write(written).then_some(()).ok_or(NotReady::NotStored)
@@ -361,6 +371,26 @@ fn record_scale_write(
         ScaleWrite::Refused(why) => Outcome::Refused { why, is_repeated },
         ScaleWrite::NotSent => Outcome::TooLate,
     }
+}
+
+/// Deletes the claims of the member that has left. Only a rejection goes to the state machine, because the next check
+/// shows any other outcome.
+async fn delete_claims(context: &Context, membership: &mut MembershipState, act: &Act<'_>) -> Outcome {
+    let Act { check, operation, .. } = act;
+    let reader = reader(context, &check.live.cluster.namespace, &check.live.cluster.target);
+    let deleted = check.claims.delete(context, &reader, operation, &check.world).await;
+    membership.execution.act_error = deleted.as_ref().err().map(CallError::to_string);
+    match deleted {
+        Ok(names) if !names.is_empty() => return Outcome::Deleted(names),
+        Err(error) if error.code().is_some() && !error.is_unknown() => {
+            tracing::warn!(namespace = %reader.namespace, target = %reader.name, %error, "failed to delete a claim");
+            let refused = Event::Replied(Reply::Refused);
+            let next = check.profile.compiled.advance(operation, &refused, None, check.now);
+            membership.current.set(next.operation);
+        }
+        Ok(_) | Err(_) => {}
+    }
+    Outcome::Sent
 }
 
 /// Schedules the next membership check after the short delay [`SOON`].

@@ -15,11 +15,11 @@ pub(super) fn add_built_in_gates(check: &mut MemberCheck, membership: &mut Membe
     let profile = &check.profile.compiled;
     let liveness = check.unsafe_liveness_probe();
     let readiness = probes::passing_readiness(check.pod_specs(), profile);
-    let claims = check.live.workload.keeps_claims.then(|| {
+    let claims = check.cannot_delete_claims.then(|| {
         format!(
-            "a leave would keep the member's PersistentVolumeClaim, which blocks the next scale-up: set \
-             persistentVolumeClaimRetentionPolicy.whenScaled: Delete on StatefulSet {}",
-            check.live.cluster.target
+            "the operator may not delete PersistentVolumeClaims, so that of a member that has left would block the next \
+             scale-up: bind this version's role metric-autoscaler-membership in namespace {}",
+            check.live.cluster.namespace
         )
     });
     let settings = [

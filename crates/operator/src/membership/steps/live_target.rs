@@ -10,7 +10,7 @@ use autoscaler_core::membership::{Fact, Gate, GateTime, TargetState};
 use autoscaler_member_client::{Cluster, Container, Credential, Pod, Tls};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1;
-use k8s_openapi::api::core::v1::{Namespace, Node, PersistentVolumeClaim};
+use k8s_openapi::api::core::v1::{Namespace, Node};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
 use kube::core::{Selector, SelectorExt};
@@ -56,7 +56,7 @@ pub(super) struct LiveTarget {
     /// Whether `podManagementPolicy` is `OrderedReady`, so that a pod is created only when all lower ones are Ready.
     is_ordered: bool,
     /// The names of the `volumeClaimTemplates`.
-    claim_templates: Vec<String>,
+    pub claim_templates: Vec<String>,
 }
 
 impl LiveTarget {
@@ -167,36 +167,6 @@ impl Reader<'_> {
         found.map_err(|error| self.to_api_error(error, "get", "get pods"))
     }
 
-    /// Returns whether the ordinal has a PersistentVolumeClaim (PVC) that may hold an earlier pod's data (M16). Returns
-    /// `Unknown` while such a PVC is being deleted.
-    pub(super) async fn claim(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
-        let claims = self.claims(live, ordinal).await?;
-        Ok(claims.iter().map(stays_with_data).max().unwrap_or(Fact::No))
-    }
-
-    /// Returns whether the data of a member without a pod still exists (M10): `Yes` if the member has a PVC, and
-    /// `Unknown` if the data may be on another volume.
-    pub(super) async fn data(&self, live: &LiveTarget, ordinal: u32) -> Result<Fact, ApiError> {
-        let claims = self.claims(live, ordinal).await?;
-        let elsewhere = if live.pod_template.as_deref().is_some_and(keeps_data) {
-            Fact::Unknown
-        } else {
-            Fact::No
-        };
-        Ok(elsewhere.max((!claims.is_empty()).into()))
-    }
-
-    async fn claims(&self, live: &LiveTarget, ordinal: u32) -> Result<Vec<PersistentVolumeClaim>, ApiError> {
-        let api: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), self.namespace);
-        let mut claims = Vec::new();
-        for template in &live.claim_templates {
-            let name = format!("{template}-{}-{ordinal}", self.name);
-            let found = self.guard.read("read the claim", api.get_opt(&name)).await;
-            claims.extend(found.map_err(|error| self.to_api_error(error, "get", "get persistentvolumeclaims"))?);
-        }
-        Ok(claims)
-    }
-
     /// Returns the `PodDisruptionBudget`s that cover the pods, as gates. They apply only before the first drain step,
     /// because the drain itself uses up an allowed disruption.
     pub(super) async fn budgets(&self, live: &LiveTarget) -> Result<Vec<Gate>, ApiError> {
@@ -257,6 +227,7 @@ fn state(target: &StatefulSet) -> TargetState {
     let leaves_pods = target.finalizers().iter().any(|finalizer| finalizer == "orphan");
     TargetState {
         uid: target.uid().unwrap_or_default(),
+        generation: target.metadata.generation.unwrap_or_default(),
         replicas: Replicas::from(spec.replicas.unwrap_or(1)),
         first_ordinal: u32::try_from(start).unwrap_or(0),
         is_settled: !is_going
@@ -264,42 +235,6 @@ fn state(target: &StatefulSet) -> TargetState {
             && !rolls(&serde_json::json!(target)),
         is_going: is_going && !leaves_pods,
     }
-}
-
-/// Returns whether a PVC may hold data and will not be deleted. Returns `Unknown` if it may hold data but is about to
-/// be deleted, which includes a PVC owned by its pod (`whenScaled: Delete`).
-fn stays_with_data(claim: &PersistentVolumeClaim) -> Fact {
-    let mut owners = claim.metadata.owner_references.iter().flatten();
-    let is_going = claim.metadata.deletion_timestamp.is_some() || owners.any(|owner| owner.kind == "Pod");
-    match may_hold_data(claim) {
-        true if is_going => Fact::Unknown,
-        may_hold_data => may_hold_data.into(),
-    }
-}
-
-/// Returns whether a PVC may hold data. A Pending PVC without a volume or a data source cannot, because its pod never
-/// started, for example for lack of capacity or quota.
-fn may_hold_data(claim: &PersistentVolumeClaim) -> bool {
-    let phase = claim.status.as_ref().and_then(|status| status.phase.as_deref());
-    let is_filled = claim
-        .spec
-        .as_ref()
-        .is_some_and(|spec| spec.volume_name.is_some() || spec.data_source.is_some() || spec.data_source_ref.is_some());
-    phase != Some("Pending") || is_filled
-}
-
-/// Returns whether a pod spec has a volume that may outlive the pod, apart from those of `volumeClaimTemplates`.
-fn keeps_data(pod: &v1::PodSpec) -> bool {
-    let goes_with_pod = |volume: &v1::Volume| {
-        volume.empty_dir.is_some()
-            || volume.ephemeral.is_some()
-            || volume.config_map.is_some()
-            || volume.secret.is_some()
-            || volume.projected.is_some()
-            || volume.downward_api.is_some()
-            || volume.image.is_some()
-    };
-    !pod.volumes.iter().flatten().all(goes_with_pod)
 }
 
 fn is_owned(pod: &v1::Pod, uid: &str) -> bool {
@@ -389,7 +324,6 @@ fn is_out_of_service(node: &Node) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rstest::rstest;
     use serde_json::json;
 
     use super::*;
@@ -437,21 +371,6 @@ mod tests {
         };
         assert_eq!(seen(&["foregroundDeletion"]), (true, false));
         assert_eq!(seen(&["orphan"]), (false, false));
-    }
-
-    #[rstest]
-    #[case::kept(json!({}), Fact::Yes)]
-    #[case::owned_by_its_pod(
-        json!({"ownerReferences": [{"apiVersion": "v1", "kind": "Pod", "name": "broker-1", "uid": "u"}]}),
-        Fact::Unknown
-    )]
-    #[case::terminating(json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), Fact::Unknown)]
-    fn m10_data_on_a_pvc_that_is_being_deleted_counts_as_unknown(
-        #[case] metadata: serde_json::Value,
-        #[case] expected: Fact,
-    ) {
-        let claim = serde_json::from_value(json!({"metadata": metadata, "status": {"phase": "Bound"}})).unwrap();
-        assert_eq!(stays_with_data(&claim), expected);
     }
 
     #[test]

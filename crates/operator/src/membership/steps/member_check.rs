@@ -8,7 +8,8 @@ use std::time::Duration;
 use autoscaler_api::ScaleTargetRef;
 use autoscaler_api::gates::BuiltInGate;
 use autoscaler_core::membership::{
-    Clients, Event, Fact, Gate, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World, undrained,
+    Clients, Event, Fact, Gate, Join, Leave, Operation, PodState, Step, SubjectState, View, Wish, Work, World,
+    undrained,
 };
 use autoscaler_core::{Quantity, Reading, Replicas};
 use autoscaler_member_client::{CheckRequest, Found, Members, PromQlSource};
@@ -19,6 +20,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::PodSpec;
 use tokio::time::Instant;
 
+use super::claims::{self, Claims};
 use super::credentials::CredentialError;
 use super::live_target::{ApiError, LiveTarget, Reader};
 use super::{credentials, probes};
@@ -65,6 +67,12 @@ pub(super) struct MemberCheck {
     pub missing_permission: Option<MissingBinding>,
     /// The nodes on which a member that is to be forgotten may still run.
     pub unreachable_nodes: Vec<String>,
+    /// The PVCs of a leaving member.
+    pub claims: Claims,
+    /// Whether the operator would have to delete PVCs after a leave, but lacks the RBAC permission.
+    pub cannot_delete_claims: bool,
+    /// How to restore the members whose PVCs remain without a pod, if they may not have been drained.
+    pub advice_to_restore: Option<String>,
 }
 
 impl MemberCheck {
@@ -188,6 +196,8 @@ pub(super) async fn check_members(
     let mut extra = extra?;
     let missing_permission = extra.missing_permission.take();
     let unreachable_nodes = extra.unreachable_nodes.clone().unwrap_or_default();
+    let claims = extra.claims.clone();
+    let cannot_delete_claims = extra.cannot_delete_claims;
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.pods.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
@@ -208,8 +218,20 @@ pub(super) async fn check_members(
     if operation.is_none()
         && let Some((ordinal, _)) = &left
     {
-        seen.subject.has_stale_claim = reader.data(&live, *ordinal).await?;
+        seen.subject.has_stale_claim = Claims::read(&reader, &live, *ordinal).await?.data(&live);
     }
+    // A cluster whose profile has no forget request drops a stopped member by itself, so its lists show nothing.
+    let may_be_undrained = |ordinal| {
+        let name = Members::name(&profile.compiled, &live.cluster, ordinal);
+        let is_listed = seen.views.iter().any(|view| view.lists(&name).is_yes());
+        parts.membership.past.withdrawn != Some(ordinal) && (is_listed || !profile.compiled.machine().can_forget)
+    };
+    let advice_to_restore = match operation.map(|operation| operation.work) {
+        None | Some(Work::Leave(Leave::Gating) | Work::Join(Join::Gating)) => {
+            claims::advice_to_restore(&reader, &live, may_be_undrained).await?
+        }
+        Some(Work::Leave(_) | Work::Join(_) | Work::Forget) => None,
+    };
     if let Some(operation) = operation.filter(|operation| matches!(operation.work, Work::Join(_))) {
         let missing = missing(parts.membership, operation, &seen, &request);
         seen.views.extend(missing);
@@ -244,6 +266,9 @@ pub(super) async fn check_members(
         rejection,
         missing_permission,
         unreachable_nodes,
+        claims,
+        cannot_delete_claims,
+        advice_to_restore,
     })
 }
 
@@ -305,9 +330,14 @@ async fn extra(
         ..Extra::default()
     };
     match work {
-        Some(Work::Join(_)) => extra.claim = Some(reader.claim(live, about).await?),
+        Some(Work::Join(_)) => {
+            extra.claim = Some(match Claims::read(reader, live, about).await?.are_stale() {
+                Fact::Yes if parts.membership.past.withdrawn == Some(about) => Fact::No,
+                are_stale => are_stale,
+            });
+        }
         Some(Work::Forget) => {
-            extra.claim = Some(reader.data(live, about).await?);
+            extra.claim = Some(Claims::read(reader, live, about).await?.data(live));
             // Without the RBAC permission to list nodes, their state stays unknown. The check continues anyway, because
             // the operation can also end without that information.
             match reader.unreachable_nodes().await {
@@ -317,8 +347,17 @@ async fn extra(
             }
         }
         Some(Work::Leave(Leave::Gating)) => extra.budgets = reader.budgets(live).await?,
-        Some(Work::Leave(Leave::Gone)) => extra.claim = Some(reader.data(live, about).await?),
-        Some(Work::Leave(_)) | None => {}
+        // A new leader may remove the pod while the stored operation is still in an earlier phase.
+        Some(Work::Leave(_)) => {
+            extra.claims = Claims::read(reader, live, about).await?;
+            extra.claim = Some(extra.claims.data(live));
+        }
+        None => {}
+    }
+    if !parts.snapshot.requests.ignores(BuiltInGate::VolumeClaims) {
+        extra.to_delete = extra.claims.retained(live.pod_object(about));
+        let may_begin = matches!(work, None | Some(Work::Leave(Leave::Gating)));
+        extra.cannot_delete_claims = may_begin && live.workload.keeps_claims && !claims::may_delete(reader).await?;
     }
     if parts.snapshot.terminating && work.is_some() {
         extra.is_namespace_going = reader.is_namespace_going().await?;
@@ -346,6 +385,12 @@ struct Extra {
     pub uid: Option<String>,
     /// Whether data of an earlier pod exists for the examined member's ordinal.
     pub claim: Option<Fact>,
+    /// The PVCs of a leaving member.
+    pub claims: Claims,
+    /// The UIDs of those that the operator deletes after the leave.
+    pub to_delete: Vec<String>,
+    /// Whether the operator lacks the RBAC permission for that.
+    pub cannot_delete_claims: bool,
     /// The disruption budgets, as gates.
     pub budgets: Vec<Gate>,
     /// The nodes on which a deleted pod may still run, if the nodes were listed.
@@ -380,6 +425,8 @@ fn world(request: &CheckRequest<'_>, live: &LiveTarget, found: Found, extra: Ext
             is_idle: found.subject.is_idle,
             is_node_lost: extra.unreachable_nodes.is_some_and(|nodes| nodes.is_empty()),
             has_stale_claim: extra.claim.unwrap_or(Fact::Unknown),
+            claims: extra.to_delete,
+            is_claim_terminating: extra.claims.is_terminating(),
         },
         gates: found.gates.into_iter().chain(extra.budgets).collect(),
         done: found.done,

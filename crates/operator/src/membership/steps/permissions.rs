@@ -3,6 +3,7 @@
 use kube::api::Patch;
 use serde_json::json;
 
+use super::claims::Claims;
 use super::live_target::ApiError;
 use super::member_check::{MemberCheck, reader};
 use crate::api_server::rbac::MissingBinding;
@@ -34,7 +35,7 @@ async fn try_requests(context: &Context, snapshot: &Snapshot, check: &MemberChec
     let reader = reader(context, &snapshot.namespace, target);
     reader.budgets(&check.live).await?;
     reader.live_pod(&format!("{target}-{}", check.about)).await?;
-    reader.data(&check.live, check.about).await?;
+    Claims::read(&reader, &check.live, check.about).await?;
 
     let api = resources::autoscalers(&context.client, Some(&snapshot.namespace));
     let parameters = as_field_manager().dry_run();

@@ -68,10 +68,11 @@ pub(super) fn of_check(
     let mut report = build(healthy, progress.activity, progress.event, progress.outcome);
     report.events.extend(progress.unmoved_clients);
 
-    for gate in [BuiltInGate::ReadinessProbe, BuiltInGate::VolumeClaims] {
-        if let Some(hold) = check.hold(gate) {
-            report.healthy.message = format!("{}; {}", report.healthy.message, hold.message);
-        }
+    let holds = [BuiltInGate::ReadinessProbe, BuiltInGate::VolumeClaims].map(|gate| check.hold(gate));
+    let holds = holds.into_iter().flatten().map(|hold| hold.message.clone());
+    let advice = [check.advice_to_restore.clone(), advice_to_retain(check)];
+    for note in advice.into_iter().flatten().chain(holds) {
+        report.healthy.message = format!("{}; {note}", report.healthy.message);
     }
     let probe = check.hold(BuiltInGate::LivenessProbe).map(|hold| hold.message.clone());
     let last = membership.report.as_ref();
@@ -84,6 +85,18 @@ pub(super) fn of_check(
         report.pod_warnings.push(warning);
     }
     report
+}
+
+/// Returns advice if Kubernetes deletes the PVCs of every removed pod, whether or not its member has left.
+fn advice_to_retain(check: &MemberCheck) -> Option<String> {
+    let live = &check.live;
+    (!live.claim_templates.is_empty() && !live.workload.keeps_claims).then(|| {
+        format!(
+            "a scale-down without a drain would delete the members' data: set \
+             persistentVolumeClaimRetentionPolicy.whenScaled: Retain on StatefulSet {}",
+            live.cluster.target
+        )
+    })
 }
 
 /// Returns the report of a check that could not run. An operation in progress stays unchanged.
@@ -137,6 +150,14 @@ fn build(healthy: Verdict, activity: Activity, event: Option<EventNote>, outcome
         Some(Outcome::Scaled(write)) => {
             events.push(EventNote::rescaled(write.from, write.to, &write.why));
             scaled = Some(Box::new(write));
+            activity
+        }
+        Some(Outcome::Deleted(claims)) => {
+            let note = format!(
+                "deleted the PersistentVolumeClaims of the member that has left: {}",
+                claims.join(", ")
+            );
+            events.push(EventNote::operation(reason::OPERATION_ADVANCED, false, note));
             activity
         }
         Some(Outcome::Refused { why, is_repeated }) => {

@@ -74,7 +74,7 @@ pub(super) async fn send(context: &Context, act: Act<'_>, stored_at: BootTime) -
         Effect::Drain(_) | Effect::Undo(_) => is_same_pod(reader, &check.live, operation).await,
         // A member whose pod exists again must not be forgotten.
         Effect::Forget => is_gone(reader, operation).await,
-        Effect::Lower { .. } | Effect::Raise { .. } => true,
+        Effect::Lower { .. } | Effect::Raise { .. } | Effect::DeleteClaims => true,
     };
     if !is_as_seen {
         return None;

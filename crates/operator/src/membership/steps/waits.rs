@@ -37,6 +37,10 @@ pub(super) fn describe(operation: &Operation, wait: &Wait, check: &MemberCheck) 
             reason = Some(reason::NOT_PROVEN);
             still_in_use(name, check)
         }
+        Wait::LeftAndStays if world.subject.is_claim_terminating => format!(
+            "the replicas were raised while the PersistentVolumeClaim of {name} was being deleted, so the member would \
+             lose its data at the next restart: delete its pod, and it joins on a new claim"
+        ),
         Wait::LeftAndStays if is_member => {
             format!("the pod of {name} stays, so the operator waits until it is a Ready member again")
         }
@@ -131,7 +135,7 @@ fn reason_of(wait: &Wait) -> Option<&'static str> {
         Wait::Gate(_) => reason::GATE_CLOSED,
         Wait::Target => reason::ROLLOUT_IN_PROGRESS,
         Wait::Quorum => reason::QUORUM_AT_RISK,
-        Wait::StaleClaim => reason::STALE_CLAIM,
+        Wait::StaleClaim | Wait::UndrainedClaim => reason::STALE_CLAIM,
         Wait::Stalled(_) => reason::STEP_STALLED,
         Wait::InDoubt => reason::IN_DOUBT,
         Wait::Proof | Wait::LeaverUnknown => reason::NOT_PROVEN,

@@ -240,7 +240,9 @@ impl Brokers {
                 }
                 Effect::Undo(_) => drop(state.soft.remove(&ordinal)),
                 Effect::Forget => drop(state.members.remove(&ordinal)),
-                Effect::Lower { .. } | Effect::Raise { .. } => unreachable!("scale writes are not sent to members"),
+                Effect::Lower { .. } | Effect::Raise { .. } | Effect::DeleteClaims => {
+                    unreachable!("this goes to the API server")
+                }
             }
         }
         if answered { Reply::Expected } else { Reply::Unclear }

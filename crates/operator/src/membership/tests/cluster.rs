@@ -53,6 +53,8 @@ pub(super) struct TestCluster {
     started: BTreeMap<u32, Timestamp>,
 }
 
+pub(super) const ACCESS_REVIEWS: &str = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+
 /// The phase just before the commit: the member's listeners are closed, and the next step cannot be undone.
 pub(super) const WOULD_COMMIT: Work = Work::Leave(Leave::Draining {
     step: 1,
@@ -99,6 +101,7 @@ impl TestCluster {
         server.serve(&stateful_set("web"), target(replicas));
         let none = json!({"metadata": {}, "items": []});
         server.serve("/apis/policy/v1/namespaces/default/poddisruptionbudgets", none);
+        server.serve(ACCESS_REVIEWS, json!({"spec": {}, "status": {"allowed": true}}));
         let (autoscaler, newest) = server.resume("web", 1, &context.clock);
         let cluster = Self {
             server,
@@ -474,7 +477,6 @@ fn target(replicas: u32) -> Value {
             "replicas": replicas, "serviceName": "web", "selector": {"matchLabels": {"app": "web"}},
             "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": []}},
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {}}],
-            "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"},
         },
         "status": {"observedGeneration": 1, "currentRevision": "a", "updateRevision": "a", "replicas": replicas},
     })

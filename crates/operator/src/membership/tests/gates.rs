@@ -3,8 +3,7 @@
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use super::cluster::{TestCluster, WOULD_COMMIT, in_phase, is_act};
-use crate::api_server::scripted::stateful_set;
+use super::cluster::{ACCESS_REVIEWS, TestCluster, WOULD_COMMIT, in_phase, is_act};
 
 impl TestCluster {
     /// Returns three members whose autoscaler ignores no gate. The last member has this many clients.
@@ -68,13 +67,12 @@ async fn m25_unsafe_probe_blocks_a_scale_down_until_its_gate_is_ignored(
 }
 
 #[tokio::test(start_paused = true)]
-async fn m25_retained_claim_blocks_a_scale_down_but_delays_no_scale_up() {
+async fn m25_claim_that_the_operator_may_not_delete_blocks_a_scale_down_but_delays_no_scale_up() {
     let mut cluster = TestCluster::with_all_gates(0);
-    let mut target = cluster.server.found(&stateful_set("web")).unwrap();
-    target["spec"]["persistentVolumeClaimRetentionPolicy"].take();
-    cluster.server.serve(&stateful_set("web"), target);
+    let denied = json!({"spec": {}, "status": {"allowed": false}});
+    cluster.server.serve(ACCESS_REVIEWS, denied);
     cluster.run_for(2, 60).await;
-    cluster.assert_held("volume-claims", "whenScaled: Delete");
+    cluster.assert_held("volume-claims", "metric-autoscaler-membership");
     cluster.turn(4).await;
     assert!(
         cluster.stable().contains("scaling up from 3 to 4"),
