@@ -10,9 +10,11 @@ mod hpa;
 mod keda;
 mod overlays;
 mod patch;
+mod replace;
 mod repository;
 mod rewrite;
 mod schedules;
+mod scratch;
 pub(crate) mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};

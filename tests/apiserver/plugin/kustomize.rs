@@ -1,5 +1,7 @@
 //! Converts trees of kustomizations, and compares what the real `kubectl kustomize` renders before and after.
 
+mod write;
+
 use std::collections::BTreeMap;
 use std::fs;
 

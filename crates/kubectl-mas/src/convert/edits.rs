@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
+use super::replace::edited;
 use super::rewrite::rewrite;
 use crate::documents;
 use crate::kustomize::Body;
@@ -64,8 +65,8 @@ impl Edits {
         Ok(())
     }
 
-    /// Returns the new text of each file that changes.
-    pub(super) fn into_texts(mut self) -> Result<BTreeMap<PathBuf, String>> {
+    /// Returns the new text of each file that changes, and adds the text from which it was made to `originals`.
+    pub(super) fn into_texts(mut self, originals: &mut BTreeMap<PathBuf, String>) -> Result<BTreeMap<PathBuf, String>> {
         for (list, items) in std::mem::take(&mut self.items) {
             if let Value::Array(list) = self.value(&list) {
                 for (index, (is_removed, items)) in items.into_iter().rev() {
@@ -73,18 +74,30 @@ impl Edits {
                 }
             }
         }
+        for file in self.new_files.keys() {
+            originals.extend(documents::read(file).map(|old| (file.clone(), old)));
+        }
         let mut files = BTreeMap::<_, BTreeMap<_, _>>::new();
         for (Place { document, .. }, new) in self.documents.iter().filter(|(place, new)| place.value() != *new) {
             let text = rewrite(&document.text, &document.value, new);
-            files.entry(&document.file).or_default().insert(document.line, text);
+            files
+                .entry(&document.file)
+                .or_default()
+                .insert((document.line, document.text.clone()), text);
         }
-        for (file, changed) in files {
+        for (file, mut changed) in files {
             let old = documents::read(file)?;
             let documents = documents::split(&old);
-            let texts = documents
-                .iter()
-                .map(|it| changed.get(&it.line).map_or(it.text, String::as_str));
+            let texts = documents.iter().map(|it| {
+                changed
+                    .remove(&(it.line, it.text.to_owned()))
+                    .unwrap_or_else(|| it.text.to_owned())
+            });
             self.new_files.insert(file.clone(), texts.collect());
+            if !changed.is_empty() {
+                return Err(edited(file));
+            }
+            originals.insert(file.clone(), old);
         }
         Ok(self.new_files)
     }

@@ -27,6 +27,8 @@ const SEVERAL_KINDS: &str = "it selects several kinds: add a kind to its selecto
 pub(super) struct Plan {
     /// The new text of each file that changes. `--write` adds those of the autoscalers after the planning.
     pub(super) texts: BTreeMap<PathBuf, String>,
+    /// The text from which each of those was made, unless the file is new.
+    pub(super) originals: BTreeMap<PathBuf, String>,
     /// The autoscalers for which an overlay cannot keep its meaning, each with the reason.
     pub(super) failures: BTreeMap<Origin, String>,
     /// The MetricAutoscalers that a patch or a new name reaches again, and which therefore render differently.
@@ -99,7 +101,7 @@ pub(super) fn plan(tree: &Tree, chosen: &BTreeSet<Origin>) -> Result<Plan> {
         }
     }
     planner.check_builds(tree);
-    planner.plan.texts = planner.edits.into_texts()?;
+    planner.plan.texts = planner.edits.into_texts(&mut planner.plan.originals)?;
     Ok(planner.plan)
 }
 

@@ -1,21 +1,25 @@
 //! Converts files together with the kustomizations of their repository. It shows the changes as a diff, or makes them
-//! and checks that `kubectl kustomize` renders the same autoscalers as before.
+//! once `kubectl kustomize` has rendered the same autoscalers from a converted copy.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::env;
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, anyhow};
 use autoscaler_api::KIND;
 use similar::TextDiff;
 
 use super::comparison::{self, Difference};
 use super::overlays::{self, Plan};
+use super::replace::{self, Interrupt};
+use super::scratch::Scratch;
 use super::{Converter, Input};
 use crate::kustomize::files::{self, Place, shown};
 use crate::kustomize::{self, Action, NAMES_FILE, Object, Origin, Tree};
 use crate::selection::Filter;
 use crate::{CommandOutput, documents};
+
+const TEMP_VARIABLE: &str = if cfg!(windows) { "TMP" } else { "TMPDIR" };
 
 pub(super) struct Repository {
     files: Vec<PathBuf>,
@@ -106,6 +110,10 @@ impl Repository {
         converter: impl Fn() -> Converter<'a>,
         inputs: &[Input],
     ) -> Result<CommandOutput> {
+        let paths = self.files.iter().chain(inputs.iter().flat_map(|input| &input.path));
+        let directories: BTreeSet<_> = paths.filter_map(|file| file.parent()).collect();
+        replace::ensure_finished(&directories)?;
+        let interrupt = Interrupt::new()?;
         let (mut kept, mut rendered) = (BTreeMap::new(), BTreeMap::new());
         loop {
             let mut plan = overlays::plan(&self.tree, &self.chosen)?;
@@ -116,8 +124,14 @@ impl Repository {
                 let texts = converter.inputs(inputs, &plan.texts);
                 plan.texts.extend(texts);
                 let mut out = self.finish(converter);
-                self.try_out(&mut plan, &mut rendered, &mut out)?;
+                self.try_out(&mut plan, &mut rendered, &interrupt, &mut out)?;
                 if plan.failures.is_empty() {
+                    for Input { path, text, .. } in inputs {
+                        if let Some(file) = path.as_ref().filter(|file| plan.texts.contains_key(*file)) {
+                            plan.originals.entry(file.clone()).or_insert_with(|| text.clone());
+                        }
+                    }
+                    replace::replace(&plan.texts, &plan.originals, &directories, &interrupt)?;
                     for (Origin { kind, name, file }, why) in kept {
                         out.errors
                             .push(format!("{kind} {name} ({}) was not converted: {why}", shown(&file)));
@@ -133,12 +147,13 @@ impl Repository {
         }
     }
 
-    /// Writes the planned texts, and compares each overlay with what it rendered before. If one differs, it restores the
-    /// files, and adds the autoscalers that are to blame to the failures.
+    /// Compares each overlay with a copy that has the planned texts. If one differs, it adds the autoscalers that are to
+    /// blame to the failures.
     fn try_out(
         &self,
         plan: &mut Plan,
         rendered: &mut BTreeMap<PathBuf, Result<String>>,
+        interrupt: &Interrupt,
         out: &mut CommandOutput,
     ) -> Result<()> {
         let is_changed = |it: &Origin| self.chosen.contains(it) && (it.kind != KIND || plan.repaired.contains(it));
@@ -147,6 +162,7 @@ impl Repository {
             if !build.origins.iter().any(is_changed) {
                 continue;
             }
+            interrupt.check()?;
             let directory = place.directory();
             if !place.pointer.is_empty() {
                 out.warnings.push(format!(
@@ -162,10 +178,24 @@ impl Repository {
                 overlays.push((directory, build));
             }
         }
-        let backup = Backup::write(&plan.texts)?;
+        interrupt.check()?;
+        if overlays.is_empty() {
+            return Ok(());
+        }
+        let directories: Vec<_> = overlays.iter().map(|(directory, _)| *directory).collect();
+        let scratch = Scratch::new(&directories, &plan.texts).map_err(|error| {
+            anyhow!(
+                "no file was changed, because the copy for the comparison failed: {error:#}: make room in {}, or set \
+                 {TEMP_VARIABLE} to another directory",
+                env::temp_dir().display()
+            )
+        })?;
         for (directory, build) in &overlays {
             let Ok(before) = &rendered[*directory] else { continue };
-            for Difference { name, text } in comparison::differences(before, kustomize::render(directory)) {
+            let after = scratch.render(directory);
+            // Ctrl-C also ends kubectl, and that failure says nothing about the overlay.
+            interrupt.check()?;
+            for Difference { name, text } in comparison::differences(before, after) {
                 let named = build
                     .objects
                     .iter()
@@ -184,13 +214,8 @@ impl Repository {
                 }
             }
         }
-        if !plan.failures.is_empty() {
-            return backup.restore();
-        }
-        if !overlays.is_empty() {
-            out.notes
-                .push(format!("kustomizations compared before and after: {}", overlays.len()));
-        }
+        out.notes
+            .push(format!("kustomizations compared before and after: {}", overlays.len()));
         Ok(())
     }
 
@@ -249,37 +274,5 @@ fn root(argument: &Path) -> Option<PathBuf> {
         Path::new(".").canonicalize().ok()
     } else {
         path.ancestors().find(|it| it.is_dir()).map(Path::to_owned)
-    }
-}
-
-/// The former content of each file that was written, or `None` for a new file.
-struct Backup<'a>(Vec<(&'a Path, Option<Vec<u8>>)>);
-
-impl<'a> Backup<'a> {
-    /// Writes all files or none. Each keeps its line endings.
-    fn write(texts: &'a BTreeMap<PathBuf, String>) -> Result<Self> {
-        let mut backup = Self(Vec::new());
-        for (file, text) in texts {
-            let old = fs::read(file).ok();
-            let has_crlf = old
-                .as_ref()
-                .is_some_and(|it| it.array_windows().any(|pair| pair == b"\r\n"));
-            if let Err(error) = fs::write(file, text.replace('\n', if has_crlf { "\r\n" } else { "\n" })) {
-                backup.restore()?;
-                bail!(
-                    "no file was changed, because {} cannot be written: {error}",
-                    shown(file)
-                );
-            }
-            backup.0.push((file, old));
-        }
-        Ok(backup)
-    }
-
-    fn restore(self) -> Result<()> {
-        self.0.into_iter().try_for_each(|(file, old)| {
-            old.map_or_else(|| fs::remove_file(file), |old| fs::write(file, old))
-                .with_context(|| format!("failed to restore {}", shown(file)))
-        })
     }
 }
