@@ -7,6 +7,7 @@ mod draft;
 mod edits;
 mod gke;
 mod hpa;
+mod interrupt;
 mod keda;
 mod overlays;
 mod patch;

@@ -4,13 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Result, anyhow, bail, ensure};
-use signal_hook::{consts, flag};
 use tempfile::TempPath;
 
+use super::interrupt::Interrupt;
 use crate::documents;
 use crate::kustomize::files::shown;
 
@@ -19,33 +17,6 @@ const UNFINISHED: &str = "kubectl-mas-unfinished.txt";
 /// The start and the end of a temporary file's name. No tool takes such a file for a manifest.
 const PREFIX: &str = ".kubectl-mas-";
 const SUFFIX: &str = ".tmp";
-
-/// A request to stop. It takes the place of a signal's default action, which would leave temporary files behind.
-pub(super) struct Interrupt(Arc<AtomicBool>);
-
-impl Interrupt {
-    pub(super) fn new() -> io::Result<Self> {
-        let is_requested = Arc::default();
-        for &signal in consts::TERM_SIGNALS {
-            flag::register(signal, Arc::clone(&is_requested))?;
-        }
-        #[cfg(unix)]
-        {
-            flag::register(consts::SIGHUP, Arc::clone(&is_requested))?;
-            // With a handler, a write beyond the file size limit fails like any other.
-            flag::register(consts::SIGXFSZ, Arc::default())?;
-        }
-        Ok(Self(is_requested))
-    }
-
-    pub(super) fn check(&self) -> Result<()> {
-        ensure!(
-            !self.0.load(Ordering::SeqCst),
-            "no file was changed, because the command was interrupted"
-        );
-        Ok(())
-    }
-}
 
 /// Fails if an earlier run has replaced only some files. Its overlays may have lost settings that no comparison can find.
 pub(super) fn ensure_finished(directories: &BTreeSet<&Path>) -> Result<()> {

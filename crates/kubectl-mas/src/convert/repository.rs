@@ -10,8 +10,9 @@ use autoscaler_api::KIND;
 use similar::TextDiff;
 
 use super::comparison::{self, Difference};
+use super::interrupt::Interrupt;
 use super::overlays::{self, Plan};
-use super::replace::{self, Interrupt};
+use super::replace;
 use super::scratch::Scratch;
 use super::{Converter, Input};
 use crate::kustomize::files::{self, Place, shown};

@@ -53,7 +53,7 @@ impl PastOperations {
             forgotten: status.forgotten.clone(),
             unrepaired: converted(&status.unrepaired),
             agreed: status.agreed.map(Replicas::from),
-            withdrawn: converted(status.withdrawn.as_slice()).pop(),
+            withdrawn: status.withdrawn.and_then(|ordinal| ordinal.try_into().ok()),
         }
     }
 
@@ -73,7 +73,7 @@ impl PastOperations {
             forgotten: self.forgotten.clone(),
             unrepaired: converted(&self.unrepaired),
             agreed: self.agreed.map(Replicas::as_i32),
-            withdrawn: converted(self.withdrawn.as_slice()).pop(),
+            withdrawn: self.withdrawn.and_then(|ordinal| ordinal.try_into().ok()),
         })
     }
 

@@ -18,6 +18,8 @@ pub(crate) struct CheckSchedule {
     pub last: Option<LastCheck>,
     /// The time of the last check of the RBAC permissions in which no request was forbidden.
     pub permissions_checked_at: Option<BootTime>,
+    /// Whether the operator had the permission to delete PVCs when it last asked.
+    pub may_delete_claims: bool,
 }
 
 /// The results of a membership check that determine when the next one is due.

@@ -88,14 +88,11 @@ impl Claims {
         }
         let api: Api<PersistentVolumeClaim> = Api::namespaced(reader.client.clone(), reader.namespace);
         let mut deleted = Vec::new();
-        for claim in &self.0 {
+        let uids: Vec<_> = operation.claims_among(&world.subject.claims).collect();
+        let is_due =
+            |claim: &&PersistentVolumeClaim| claim.metadata.uid.as_ref().is_some_and(|uid| uids.contains(&uid));
+        for claim in self.0.iter().filter(is_due) {
             let (name, uid) = (claim.name_any(), claim.uid());
-            if !operation
-                .claims_among(&world.subject.claims)
-                .any(|it| Some(it) == uid.as_ref())
-            {
-                continue;
-            }
             let parameters = DeleteParams::default().preconditions(Preconditions {
                 uid,
                 resource_version: None,
@@ -144,8 +141,8 @@ pub(super) async fn advice_to_restore(
     let Reader { namespace, name, .. } = reader;
     Ok((ordinals.end > first).then(|| {
         format!(
-            "the PersistentVolumeClaims from {name}-{first} on remain without a pod, and may hold the only copy of some \
-             data: to bring their members back, run kubectl scale statefulset {name} -n {namespace} --replicas={}",
+            "the PersistentVolumeClaims of {name}-{first} and any higher ordinals have no pod, and may hold the only copy \
+             of some data: to bring their members back, run kubectl scale statefulset {name} -n {namespace} --replicas={}",
             ordinals.len()
         )
     }))

@@ -284,18 +284,14 @@ async fn store_intent(
     refresh_stable_condition(&mut next, &activity.stable);
     let intent = parts.membership.evaluation.intent.as_ref();
     let is_as_decided = intent.is_some_and(|intent| intent.is_current(parts.snapshot));
-    let written = match parts
-        .membership
-        .current
-        .get()
-        .filter(|before| before.can_be_called_off())
-    {
-        Some(_) if !is_as_decided => return Err(NotReady::NotStored),
-        Some(_) => store_unless_edited(context, parts.snapshot, parts.status, &next).await,
-        None if act.effect == Effect::DeleteClaims => {
-            store_unless_edited(context, parts.snapshot, parts.status, &next).await
-        }
-        None => store(context, parts.snapshot, parts.status, &next).await,
+    let can_be_called_off = parts.membership.current.get().is_some_and(Operation::can_be_called_off);
+    if can_be_called_off && !is_as_decided {
+        return Err(NotReady::NotStored);
+    }
+    let written = if can_be_called_off || act.effect == Effect::DeleteClaims {
+        store_unless_edited(context, parts.snapshot, parts.status, &next).await
+    } else {
+        store(context, parts.snapshot, parts.status, &next).await
     };
     parts.note_write(written).then_some(()).ok_or(NotReady::NotStored)
 }

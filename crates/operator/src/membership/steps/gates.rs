@@ -17,8 +17,8 @@ pub(super) fn add_built_in_gates(check: &mut MemberCheck, membership: &mut Membe
     let readiness = probes::passing_readiness(check.pod_specs(), profile);
     let claims = check.cannot_delete_claims.then(|| {
         format!(
-            "the operator may not delete PersistentVolumeClaims, so that of a member that has left would block the next \
-             scale-up: bind this version's role metric-autoscaler-membership in namespace {}",
+            "the operator is not allowed to delete PersistentVolumeClaims, so a leave would keep the member's claim, which \
+             blocks the next scale-up: bind this version's role metric-autoscaler-membership in namespace {}",
             check.live.cluster.namespace
         )
     });

@@ -188,7 +188,7 @@ pub(super) async fn check_members(
         operation,
     };
     let query_members = context.members.look(request, &questions);
-    let (found, extra) = tokio::join!(query_members, extra(&reader, parts, &live, about));
+    let (found, extra) = tokio::join!(query_members, extra(&reader, parts, &live, about, at));
     let trouble = found.trouble.clone();
     let gate_values = found.gate_values.clone();
     let rejection = found.rejection.clone();
@@ -197,7 +197,10 @@ pub(super) async fn check_members(
     let missing_permission = extra.missing_permission.take();
     let unreachable_nodes = extra.unreachable_nodes.clone().unwrap_or_default();
     let claims = extra.claims.clone();
-    let cannot_delete_claims = extra.cannot_delete_claims;
+    let cannot_delete_claims = extra.may_delete_claims == Some(false);
+    if let Some(may_delete) = extra.may_delete_claims {
+        parts.membership.checks.may_delete_claims = may_delete;
+    }
     let in_flight = profile.compiled.machine().times.in_flight;
     extra.is_record_lost = parts.membership.pods.is_record_lost(in_flight, at);
     extra.epoch = context.epoch;
@@ -220,12 +223,7 @@ pub(super) async fn check_members(
     {
         seen.subject.has_stale_claim = Claims::read(&reader, &live, *ordinal).await?.data(&live);
     }
-    // A cluster whose profile has no forget request drops a stopped member by itself, so its lists show nothing.
-    let may_be_undrained = |ordinal| {
-        let name = Members::name(&profile.compiled, &live.cluster, ordinal);
-        let is_listed = seen.views.iter().any(|view| view.lists(&name).is_yes());
-        parts.membership.past.withdrawn != Some(ordinal) && (is_listed || !profile.compiled.machine().can_forget)
-    };
+    let may_be_undrained = |ordinal| may_be_undrained(ordinal, &seen, &request, parts);
     let advice_to_restore = match operation.map(|operation| operation.work) {
         None | Some(Work::Leave(Leave::Gating) | Work::Join(Join::Gating)) => {
             claims::advice_to_restore(&reader, &live, may_be_undrained).await?
@@ -298,6 +296,26 @@ async fn read_target(
     Ok(live)
 }
 
+/// Returns whether the PVCs of an ordinal without a pod may belong to a member that was removed without a drain.
+fn may_be_undrained(ordinal: u32, seen: &World, request: &CheckRequest<'_>, parts: &MembershipParts<'_>) -> bool {
+    let (past, name) = (
+        &parts.membership.past,
+        Members::name(request.profile, request.cluster, ordinal),
+    );
+    if seen.views.iter().any(|view| view.lists(&name).is_yes()) {
+        true
+    } else if past.withdrawn == Some(ordinal) {
+        false
+    } else if request.profile.machine().can_forget {
+        // The members may be silent because they lack this one.
+        let was_member = |agreed: Replicas| ordinal - seen.target.first_ordinal < agreed.get();
+        seen.views.iter().all(|view| view.lists.is_none()) && past.agreed.is_none_or(was_member)
+    } else {
+        // This cluster drops every stopped member, so its lists show nothing. Its health does, if claims are kept anyway.
+        !(parts.snapshot.requests.ignores(BuiltInGate::VolumeClaims) && seen.is_in_order())
+    }
+}
+
 /// Returns assumed member lists for the members whose pods are missing and are being restored by a join. Those members
 /// were not drained, so they would still list the whole cluster.
 fn missing(membership: &MembershipState, operation: &Operation, seen: &World, request: &CheckRequest<'_>) -> Vec<View> {
@@ -323,6 +341,7 @@ async fn extra(
     parts: &MembershipParts<'_>,
     live: &LiveTarget,
     about: u32,
+    at: BootTime,
 ) -> Result<Extra, ApiError> {
     let work = parts.membership.current.get().map(|operation| operation.work);
     let mut extra = Extra {
@@ -356,8 +375,14 @@ async fn extra(
     }
     if !parts.snapshot.requests.ignores(BuiltInGate::VolumeClaims) {
         extra.to_delete = extra.claims.retained(live.pod_object(about));
-        let may_begin = matches!(work, None | Some(Work::Leave(Leave::Gating)));
-        extra.cannot_delete_claims = may_begin && live.workload.keeps_claims && !claims::may_delete(reader).await?;
+        let is_due = match work {
+            // A permission that the operator has is confirmed only now and then (M14b).
+            None => !parts.membership.checks.may_delete_claims || parts.membership.checks.is_permission_check_due(at),
+            Some(work) => work == Work::Leave(Leave::Gating),
+        };
+        if is_due && live.workload.keeps_claims {
+            extra.may_delete_claims = Some(claims::may_delete(reader).await?);
+        }
     }
     if parts.snapshot.terminating && work.is_some() {
         extra.is_namespace_going = reader.is_namespace_going().await?;
@@ -389,8 +414,8 @@ struct Extra {
     pub claims: Claims,
     /// The UIDs of those that the operator deletes after the leave.
     pub to_delete: Vec<String>,
-    /// Whether the operator lacks the RBAC permission for that.
-    pub cannot_delete_claims: bool,
+    /// Whether the operator has the RBAC permission for that, if this check has asked.
+    pub may_delete_claims: Option<bool>,
     /// The disruption budgets, as gates.
     pub budgets: Vec<Gate>,
     /// The nodes on which a deleted pod may still run, if the nodes were listed.
