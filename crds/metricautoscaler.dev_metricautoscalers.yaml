@@ -1774,6 +1774,33 @@ spec:
                 description: When the operator last scaled the target.
                 format: date-time
                 type: string
+              loweringException:
+                description: >-
+                  Whether the annotation metricautoscaler.dev/allow-lowering-to still allows a
+                  scale-down without a drain. Absent without that annotation.
+                properties:
+                  expired:
+                    default: false
+                    description: >-
+                      Whether the exception has expired. A new one needs another value, or the
+                      annotation must be removed first.
+                    type: boolean
+                  targetGeneration:
+                    description: >-
+                      The generation of the StatefulSet when the annotation was set. The exception
+                      expires when it changes.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  until:
+                    description: When the exception expires at the latest.
+                    format: date-time
+                    type: string
+                  value:
+                    description: The value of the annotation.
+                    maxLength: 63
+                    type: string
+                type: object
               membership:
                 description: >-
                   The state that the operator keeps between membership operations. In an
@@ -3800,6 +3827,33 @@ spec:
                 description: When the operator last scaled the target.
                 format: date-time
                 type: string
+              loweringException:
+                description: >-
+                  Whether the annotation metricautoscaler.dev/allow-lowering-to still allows a
+                  scale-down without a drain. Absent without that annotation.
+                properties:
+                  expired:
+                    default: false
+                    description: >-
+                      Whether the exception has expired. A new one needs another value, or the
+                      annotation must be removed first.
+                    type: boolean
+                  targetGeneration:
+                    description: >-
+                      The generation of the StatefulSet when the annotation was set. The exception
+                      expires when it changes.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  until:
+                    description: When the exception expires at the latest.
+                    format: date-time
+                    type: string
+                  value:
+                    description: The value of the annotation.
+                    maxLength: 63
+                    type: string
+                type: object
               membership:
                 description: >-
                   The state that the operator keeps between membership operations. In an

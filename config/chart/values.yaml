@@ -73,7 +73,7 @@ monitoring:
 members:
   # The namespaces that have such autoscalers. The membership role is bound in each that exists.
   namespaces: []
-  # Also let the operator list nodes, and remove its finalizer in a namespace that is being deleted.
+  # Also let the operator list nodes, which it needs to make a cluster forget a member that was not drained.
   clusterRights: false
   # `name` is the credential's name in the profile, and `namespace` is the autoscaler's. The Secret is in the operator's
   # namespace.

@@ -1,11 +1,11 @@
 # Lowering the replicas of a clustered StatefulSet manually, or with a GitOps tool, removes members without a drain.
 # With this policy, only the operator may lower the replicas of a StatefulSet that a MetricAutoscaler with
-# `spec.membership` targets, unless its mode is DryRun. It covers the object and its scale subresource. Raising the
-# replicas is not restricted.
+# `spec.membership` targets, unless its mode is DryRun or it reports TargetManaged. It covers the object and its scale
+# subresource. Raising the replicas is not restricted.
 #
 # To allow a manual scale-down to exactly 3 replicas, run `kubectl annotate mas NAME
-# metricautoscaler.dev/allow-lowering-to=3`. The audit log records it. The exception lasts until you remove the
-# annotation.
+# metricautoscaler.dev/allow-lowering-to=3`. The audit log records it. The exception expires with the next change of the
+# StatefulSet's spec, or after an hour. Another value, such as 3/again, is a new exception.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -43,6 +43,11 @@ spec:
       params.spec.?mode.orValue('') == 'DryRun'
       || (params.?status.?effectiveMode.orValue('') == 'DryRun'
       && params.status.?observedGeneration.orValue(0) == params.metadata.generation)
+  # The autoscaler leaves the replicas to the StatefulSet's owner. A paused one reports Paused instead.
+  - name: isManaged
+    expression: >-
+      params.?status.?conditions.orValue([]).exists(condition, condition.reason == 'TargetManaged'
+      && condition.?observedGeneration.orValue(0) == params.metadata.generation)
   # The number of present ordinals that stay. With the same first ordinal, it is the new replica count.
   - name: staying
     expression: >-
@@ -52,24 +57,47 @@ spec:
   - name: isGuarded
     expression: >-
       params.spec.?membership.orValue(null) != null && params.spec.scaleTargetRef.name == request.name
-      && !variables.isDryRun && variables.staying < oldObject.spec.?replicas.orValue(0)
+      && !variables.isDryRun && !variables.isManaged && variables.staying < oldObject.spec.?replicas.orValue(0)
   - name: allowed
     expression: >-
       has(params.metadata.annotations)
       ? params.metadata.annotations[?'metricautoscaler.dev/allow-lowering-to'].orValue('') : ''
   - name: wanted
     expression: string(variables.staying)
+  # A policy has neither a memory nor a clock, so the operator tracks the exception. A value that it has not recorded yet
+  # is new. A Scale object has no generation.
+  - name: recorded
+    expression: params.?status.?loweringException.orValue({})
+  - name: hasExpired
+    expression: >-
+      has(variables.recorded.value) && variables.recorded.value == variables.allowed
+      && (has(variables.recorded.expired) && variables.recorded.expired
+      || has(variables.recorded.targetGeneration) && has(oldObject.metadata.generation)
+      && variables.recorded.targetGeneration != oldObject.metadata.generation)
+  # The operator records no longer value.
+  - name: isAllowed
+    expression: >-
+      size(variables.allowed) <= 63 && variables.allowed.split('/')[0] == variables.wanted && !variables.hasExpired
+  - name: firstOrdinal
+    expression: oldObject.spec.?ordinals.?start.orValue(0)
   validations:
-  - expression: "!variables.isGuarded || variables.allowed == variables.wanted"
+  - expression: "!variables.isGuarded || variables.isAllowed"
     reason: Forbidden
     messageExpression: >-
-      'the members of StatefulSet ' + request.name + ' are drained one at a time by MetricAutoscaler ' + params.metadata.name
-      + ': lower its minReplicas or maxReplicas instead. To remove members undrained, annotate it with '
-      + 'metricautoscaler.dev/allow-lowering-to=' + variables.wanted + ' first'
+      'this would remove members of StatefulSet ' + request.name + ' without a drain. To deploy and keep them, apply '
+      + 'replicas: ' + string(oldObject.spec.?replicas.orValue(0))
+      + (variables.firstOrdinal == object.spec.?ordinals.?start.orValue(0)
+      ? '' : ' and ordinals.start: ' + string(variables.firstOrdinal))
+      + ' (docs/guide/gitops.md says how to remove replicas from a manifest). To scale down with a drain, lower '
+      + 'minReplicas or maxReplicas of MetricAutoscaler ' + params.metadata.name + '. '
+      + (variables.hasExpired ? 'Its exception allow-lowering-to=' + variables.allowed + ' has expired. ' : '')
+      + 'To remove members undrained, which can lose their data, first run: kubectl annotate mas ' + params.metadata.name
+      + ' -n ' + request.namespace + ' --overwrite metricautoscaler.dev/allow-lowering-to=' + variables.wanted
+      + (has(variables.recorded.value) ? '/' + params.metadata.resourceVersion : '')
   auditAnnotations:
   - key: lowered-undrained
     valueExpression: >-
-      variables.isGuarded && variables.allowed == variables.wanted
+      variables.isGuarded && variables.isAllowed
       ? request.userInfo.username + ' lowers StatefulSet ' + request.name + ' to ' + variables.wanted
       + ', which MetricAutoscaler ' + params.metadata.name + ' allows by annotation'
       : ''
@@ -81,5 +109,40 @@ metadata:
 spec:
   policyName: who-may-lower.metricautoscaler.dev
   validationActions: [Deny]
-  # Every MetricAutoscaler of the StatefulSet's own namespace.
-  paramRef: {selector: {}, parameterNotFoundAction: Allow}
+  # The API server evaluates the policy once for each of these MetricAutoscalers in the StatefulSet's namespace. The
+  # operator labels those that can never have members. A missing label costs only time.
+  paramRef:
+    selector:
+      matchExpressions:
+      - {key: metricautoscaler.dev/no-members, operator: DoesNotExist}
+    parameterNotFoundAction: Allow
+---
+# A manifest that was copied from a labeled autoscaler must not hide its members from the policy above.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: members-stay-guarded.metricautoscaler.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [metricautoscaler.dev]
+      apiVersions: ["*"]
+      resources: [metricautoscalers]
+      operations: [CREATE, UPDATE]
+  validations:
+  - expression: >-
+      object.spec.?membership.orValue(null) == null
+      || !('metricautoscaler.dev/no-members' in object.metadata.?labels.orValue({}))
+    reason: Forbidden
+    message: >-
+      the label metricautoscaler.dev/no-members would let any writer remove members without a drain: remove it from an
+      autoscaler with spec.membership
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: members-stay-guarded.metricautoscaler.dev
+spec:
+  policyName: members-stay-guarded.metricautoscaler.dev
+  validationActions: [Deny]

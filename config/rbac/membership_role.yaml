@@ -37,7 +37,8 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list]
-# A deleted namespace loses its RoleBindings first, and would then wait for the finalizer forever.
+# A deleted namespace loses its RoleBindings first, and would then wait for the finalizer forever. Only an operator that
+# lacks the role of config/guard/what_the_operator_writes.yaml needs this rule.
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers]
   verbs: [patch]

@@ -26,7 +26,7 @@ rules:
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers]
   verbs: [get, list, watch]
-# The only write to MetricAutoscalers.
+# To report the result of an evaluation, and to store the history.
 - apiGroups: [metricautoscaler.dev]
   resources: [metricautoscalers/status]
   verbs: [patch]

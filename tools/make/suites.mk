@@ -94,7 +94,7 @@ test-backends: binaries ## Test late, sparse and lost data on real Prometheus, V
 	BACKENDS_FILTER='$(FILTER)' $(SUITE) --nocapture real::backends::
 
 .PHONY: test-membership
-test-membership: binaries ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
+test-membership: binaries tool-helm ## Test members that leave and join, with the real Kubernetes controllers (FILTER=name)
 	$(SUITE) --skip membership::walk --skip membership::rabbitmq \
 		--skip membership::elasticsearch --skip membership::vernemq --skip membership::previous --skip backends:: $(or $(FILTER),membership::)
 

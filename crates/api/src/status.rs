@@ -62,6 +62,8 @@ pub const MAX_RECORD: usize = 32_768;
 pub const MAX_STORED_PROFILE: usize = 32_768;
 /// The maximum length of `operation.doing` and `membership.lastResult` in characters.
 pub const MAX_DOING: usize = 1024;
+/// The maximum length of `loweringException.value` in characters. The guard accepts no longer value.
+pub const MAX_EXCEPTION: usize = 63;
 /// The maximum length of a condition's `message` in characters, as in every Kubernetes condition.
 pub const MAX_CONDITION_MESSAGE: usize = 32_768;
 
@@ -133,6 +135,12 @@ pub struct Status {
     /// When the operator last scaled the target.
     #[schemars(schema_with = "time")]
     pub last_scale_time: Option<Time>,
+
+    /// Whether the annotation metricautoscaler.dev/allow-lowering-to still allows a scale-down without a drain. Absent
+    /// without that annotation.
+    #[serde_with(skip_apply)]
+    #[serde(default, skip_serializing_if = "crate::omit::is_empty")]
+    pub lowering_exception: Option<LoweringException>,
 
     /// The state that the operator keeps between membership operations. In an operation, one member leaves or joins, or
     /// the other members forget a member whose pod is gone. Absent without spec.membership.
@@ -244,6 +252,26 @@ pub struct RebalanceStatus {
     /// When the last rebalance began that a member's restart had caused. Restarts cause at most one an hour.
     #[schemars(schema_with = "time")]
     pub last_time_after_restart: Option<Time>,
+}
+
+/// The state of the annotation metricautoscaler.dev/allow-lowering-to, for the admission policy who-may-lower.
+#[serde_with::apply(Option => #[serde(default, skip_serializing_if = "Option::is_none")])]
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct LoweringException {
+    /// Whether the exception has expired. A new one needs another value, or the annotation must be removed first.
+    // An absent field cannot say this, because an apply does not remove a field that has a second owner.
+    #[serde(default)]
+    pub expired: bool,
+    /// The generation of the StatefulSet when the annotation was set. The exception expires when it changes.
+    #[schemars(range(min = 0))]
+    pub target_generation: Option<i64>,
+    /// When the exception expires at the latest.
+    #[schemars(schema_with = "time")]
+    pub until: Option<Time>,
+    /// The value of the annotation.
+    #[schemars(length(max = MAX_EXCEPTION))]
+    pub value: Option<String>,
 }
 
 /// The last reset of the replica count by another writer.

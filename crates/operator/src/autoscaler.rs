@@ -15,13 +15,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
-use autoscaler_api::status::Summary;
+use autoscaler_api::status::{LoweringException, Summary};
 use autoscaler_api::{SpecError, Status};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{Change, Continuity, Seconds};
 use autoscaler_evaluation::spec::CompiledSpec;
 use jiff::{SignedDuration, Timestamp};
 use tokio::sync::watch;
+use tokio_util::task::AbortOnDropHandle;
 
 use self::memory::{Memory, Resumption};
 use self::queue_entry::QueueEntry;
@@ -59,6 +60,10 @@ pub(crate) struct Autoscaler {
     pub membership: MembershipState,
     /// The state of `spec.rebalance`.
     pub rebalance: RebalanceState,
+    /// The state of the annotation `allow-lowering-to`.
+    pub exception: Option<Box<LoweringException>>,
+    /// The task that sets the label `no-members`.
+    pub labeling: Option<AbortOnDropHandle<()>>,
     /// The stored status, and the state of pending status writes.
     pub status: StoredStatus,
     /// Kubernetes events with their times, queued until the API server has capacity for them.
@@ -126,6 +131,8 @@ impl Autoscaler {
             forecasts: Forecasts::default(),
             membership,
             rebalance: RebalanceState::from_status(status, now),
+            exception: inherited_exception(&snapshot, status).map(Box::new),
+            labeling: None,
             status: StoredStatus::new(status, snapshot.resource_version.clone(), is_write_pending),
             events,
             queue_entry: QueueEntry::default(),
@@ -209,6 +216,10 @@ impl Autoscaler {
         } else if snapshot.requests.lint_ignore != self.snapshot.requests.lint_ignore {
             self.events.extend(mistake_warning(&self.spec, self.latest));
             self.status.mark_pending();
+        }
+        if snapshot.has_no_members_label != self.snapshot.has_no_members_label {
+            // The next status write would otherwise conflict with the write of the label.
+            self.status.resource_version.clone_from(&snapshot.resource_version);
         }
         if snapshot.requests.paused_until != self.snapshot.requests.paused_until {
             self.events.extend(annotation_warning(&snapshot, self.latest));
@@ -312,12 +323,29 @@ impl Autoscaler {
         self.spec.as_ref().map_or(UNUSABLE, |spec| spec.interval)
     }
 
+    /// Returns whether the annotation `allow-lowering-to` was set, changed or removed since `exception` was updated.
+    pub(crate) fn is_exception_edited(&self) -> bool {
+        self.exception.as_ref().and_then(|it| it.value.as_ref()) != self.snapshot.requests.allow_lowering_to.as_ref()
+    }
+
     /// Returns whether scaling goes through membership operations: `spec.membership` is set, or an operation is in
     /// progress.
     pub(crate) fn has_members(&self) -> bool {
         let spec = self.snapshot.spec();
         spec.is_some_and(|spec| spec.membership.is_some()) || self.membership.current.is_busy()
     }
+}
+
+/// Returns the state of an exception that is older than the worker. If the status does not have it, it counts as
+/// expired, because it may have been used long ago (M12).
+fn inherited_exception(snapshot: &Snapshot, status: &Status) -> Option<LoweringException> {
+    let expired = LoweringException {
+        expired: true,
+        value: Some(snapshot.requests.allow_lowering_to.clone()?),
+        ..LoweringException::default()
+    };
+    let stored = status.lowering_exception.clone();
+    Some(stored.filter(|it| it.value == expired.value).unwrap_or(expired))
 }
 
 /// Returns the event for a malformed annotation (R38).

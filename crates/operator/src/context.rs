@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
+use tokio::sync::Mutex;
 
 use crate::api_server::events::Events;
 use crate::api_server::guard::ApiGuard;
@@ -71,6 +72,8 @@ pub(crate) struct Context {
     pub members: Arc<dyn MemberClient>,
     /// The membership profiles, which define the requests sent to members.
     pub profiles: Profiles,
+    /// The lock that lets one autoscaler be labeled at a time. An operator for one namespace labels none.
+    pub label_turn: Option<Arc<Mutex<()>>>,
     /// The number of this leadership term (M15).
     pub epoch: u64,
 }

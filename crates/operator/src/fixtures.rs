@@ -68,6 +68,7 @@ impl ScriptedServer {
             metrics: Arc::new(Metrics::new(&clock).0),
             members,
             profiles: Profiles::only_built_in(),
+            label_turn: None,
             epoch,
             events: Arc::new(Events::new(
                 client.clone(),

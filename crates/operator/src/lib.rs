@@ -18,6 +18,9 @@ mod report;
 mod busy_pods;
 mod membership;
 
+// What the admission policy `who-may-lower` needs from the operator.
+mod lowering;
+
 // One autoscaler's state, and how it is stored.
 mod autoscaler;
 mod forecasts;

@@ -11,9 +11,10 @@ use crate::autoscaler::Autoscaler;
 use crate::busy_pods::marks::update_marks;
 use crate::context::Context;
 use crate::evaluate::observe::observe;
+use crate::lowering::{follow_exception, label_without_members};
 use crate::membership::reconcile::{follow_decision, run_membership_check};
 use crate::own_metrics::EvaluationOutcome;
-use crate::report::{report, report_generation};
+use crate::report::{report, report_exception, report_generation};
 use crate::throttle::Permit;
 
 /// The maximum number of attempts of one evaluation.
@@ -66,6 +67,7 @@ async fn reconcile(
             Box::pin(update_marks(context, autoscaler, &acted)).await;
         }
         follow_decision(context, autoscaler, &mut acted).await;
+        follow_exception(context, autoscaler).await;
 
         // 4. Report: write the status, events, metrics and log.
         return report(context, autoscaler, acted).await;
@@ -97,6 +99,8 @@ pub(crate) enum Turn {
     CheckMembers,
     /// The delayed write of `status.observedGeneration`.
     ReportGeneration,
+    /// An edit of the annotation `allow-lowering-to`, which a scale-down by hand may follow at once (M12).
+    RecordException,
 }
 
 /// Does the work that is due. The worker boxes this future.
@@ -112,7 +116,16 @@ pub(crate) async fn take_turn(
         .then(|| context.through(context.guard.for_members()));
     let context = for_members.as_deref().unwrap_or(context);
     match turn {
-        Turn::Evaluate(permit) => reconcile(context, autoscaler, permit, stop).await,
+        Turn::Evaluate(permit) => {
+            let outcome = reconcile(context, autoscaler, permit, stop).await;
+            label_without_members(context, autoscaler);
+            outcome
+        }
+        Turn::RecordException => {
+            follow_exception(context, autoscaler).await;
+            Box::pin(report_exception(context, autoscaler)).await;
+            EvaluationOutcome::Unchanged
+        }
         Turn::CheckMembers => {
             Box::pin(run_membership_check(context, autoscaler)).await;
             EvaluationOutcome::Unchanged

@@ -75,6 +75,19 @@ pub(crate) async fn report_generation(context: &Context, autoscaler: &mut Autosc
     deliver(context, autoscaler, now).await;
 }
 
+/// Reports an edit of the annotation `allow-lowering-to`, without waiting for the next evaluation.
+pub(crate) async fn report_exception(context: &Context, autoscaler: &mut Autoscaler) {
+    // A pending write may await the next evaluation's messages.
+    if !autoscaler.status.is_flushed() {
+        return;
+    }
+    let mut next = autoscaler.status.newest();
+    next.lowering_exception = autoscaler.exception.as_deref().cloned();
+    autoscaler.status.keep(&next);
+    let now = autoscaler.now(&context.clock);
+    deliver(context, autoscaler, now).await;
+}
+
 /// Logs an evaluation, updates the operator's metrics, and queues the status and events for delivery.
 fn note_evaluation(context: &Context, autoscaler: &mut Autoscaler, acted: &Acted) {
     let mode = effective_mode(&autoscaler.snapshot, context.settings.max_mode, acted.at());

@@ -290,7 +290,7 @@ async fn time_of_a_neighbors_queries_beside_a_namespace_with_slow_ones() {
         |request| request.path.ends_with("query_range") && request.query().is_some_and(|query| query.contains("slow")),
         Fault::Slow(Duration::from_secs(55)),
     );
-    neighbor.has_the_cluster = true;
+    neighbor.watch_the_cluster().await;
     let operator = neighbor.operator().await;
     for number in 0..20 {
         let name = format!("web-{number}");

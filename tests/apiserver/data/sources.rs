@@ -55,7 +55,7 @@ async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
         TestEnv::on(plane, "tenant-shop").await,
         TestEnv::on(plane, "tenant-blog").await,
     );
-    shop.has_the_cluster = true;
+    shop.watch_the_cluster().await;
     let proxy = LabelProxy::start(shop.prometheus.address(), &shop.directory)
         .await
         .unwrap();

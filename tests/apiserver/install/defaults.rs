@@ -28,7 +28,7 @@ use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// The way in which the operator is installed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Installer {
+pub(crate) enum Installer {
     Manifests,
     Chart,
 }
@@ -37,7 +37,11 @@ impl Installer {
     /// Starts a control plane, installs the operator with the manual's command, and waits until the policies on
     /// autoscalers are in force. The guard may take longer, because the API server must first discover the CRD.
     async fn start(self) -> &'static ControlPlane {
-        let plane = Box::leak(Box::new(ControlPlane::start(PlaneOptions::default()).await.unwrap()));
+        self.start_with(PlaneOptions::default()).await
+    }
+
+    pub(crate) async fn start_with(self, options: PlaneOptions) -> &'static ControlPlane {
+        let plane = Box::leak(Box::new(ControlPlane::start(options).await.unwrap()));
         let install = match self {
             Self::Manifests => marked("readme-install")[0].lines().next().unwrap().to_owned(),
             Self::Chart => marked("install-helm")[0].replace(" --wait", ""),
@@ -60,14 +64,14 @@ impl Installer {
         self.env_on(plane, name).await
     }
 
-    async fn env_on(self, plane: &'static ControlPlane, name: &str) -> TestEnv {
+    pub(crate) async fn env_on(self, plane: &'static ControlPlane, name: &str) -> TestEnv {
         // All control planes share one Prometheus, so their namespaces need different names.
         TestEnv::on(plane, &format!("{name}-{self:?}").to_lowercase()).await
     }
 }
 
 /// Runs commands as the administrator, in the root of the repository. Returns their output.
-async fn run(plane: &ControlPlane, script: &str) -> String {
+pub(crate) async fn run(plane: &ControlPlane, script: &str) -> String {
     let mut programs = vec![Versions::default().locate(Program::Kubectl).unwrap()];
     if script.contains("helm ") {
         programs.push(helm());

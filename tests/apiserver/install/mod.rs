@@ -1,7 +1,7 @@
 //! The CRDs, manifests, permissions and examples that users apply.
 
 mod admission;
-mod defaults;
+pub(crate) mod defaults;
 mod examples;
 pub(crate) mod manifests;
 mod rbac;

@@ -18,6 +18,7 @@ mod manual;
 mod member_cluster;
 mod midway;
 mod move_clients;
+mod namespace_deletion;
 mod numbers;
 mod overtaken;
 mod panels;

@@ -108,7 +108,7 @@ async fn m13_status_gives_the_command_that_ends_the_deletion_of_a_namespace() {
     env.shell("kubectl delete rolebinding home; kubectl delete namespace $NS --wait=false")
         .await;
     leave.release();
-    env.wait_summary_mentions("broker", &["finalizer", "members.clusterRights"])
+    env.wait_summary_mentions("broker", &["finalizer", "metric-autoscaler-metadata"])
         .await;
     let (_, why, _) = as_admin(env, "why broker").await;
     let command = why.lines().find_map(|line| line.split_once(" or run ")).unwrap().1;

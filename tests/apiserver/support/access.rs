@@ -73,6 +73,16 @@ impl TestEnv {
             .await;
     }
 
+    /// Lets the operators watch all namespaces, with the role that `config/guard` adds. This needs a control plane that
+    /// no other test uses.
+    pub(crate) async fn watch_the_cluster(&mut self) {
+        self.has_the_cluster = true;
+        let role = Rendered::new("guard").await.only("ClusterRole").to_string();
+        self.plane.apply(&role).await.unwrap();
+        self.wait_for_rights(&[Right::new("metricautoscaler.dev", "metricautoscalers", "patch")])
+            .await;
+    }
+
     /// Applies the role of `config/guard/busy_pods.yaml`, and enforces its admission policy in this namespace.
     pub(crate) async fn install_pod_guard(&self) {
         let guard = Rendered::from_file("guard/busy_pods.yaml");

@@ -11,7 +11,8 @@ const OPERATOR: &str = "crates/operator/src";
 /// Each layer, from the top down, with the lower layers that it may import. A top-level module is the layer of its name.
 const LAYERS: &str = "
     controller: reconcile busy_pods report act evaluate autoscaler context profiles scrape_phases sources metrics_api workload leader admin api_server health own_metrics args clock
-    reconcile: busy_pods report act evaluate membership autoscaler forecasts context throttle own_metrics
+    reconcile: busy_pods report act evaluate membership lowering autoscaler forecasts context throttle own_metrics
+    lowering: autoscaler context api_server
     busy_pods: act evaluate queueing autoscaler context workload api_server
     report: act evaluate queueing status_store autoscaler forecasts context workload api_server own_metrics
     act: evaluate queueing status_store autoscaler context workload api_server own_metrics

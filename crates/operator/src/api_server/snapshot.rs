@@ -12,6 +12,10 @@ pub(crate) use requests::Requests;
 
 /// One revision of an autoscaler, as the watch delivered it.
 #[derive(Debug)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent facts about the object"
+)]
 pub(crate) struct Snapshot {
     pub namespace: String,
     pub name: String,
@@ -27,6 +31,8 @@ pub(crate) struct Snapshot {
     pub deleted: Option<Timestamp>,
     /// Whether the autoscaler has the operator's finalizer.
     pub has_finalizer: bool,
+    /// Whether the autoscaler has the label by which the guard skips it.
+    pub has_no_members_label: bool,
     /// The user's requests from annotations.
     pub requests: Requests,
     /// The parsed spec, or the reason why it is invalid.
@@ -61,6 +67,7 @@ impl Snapshot {
             terminating: metadata.deletion_timestamp.is_some(),
             deleted: metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
+            has_no_members_label: object.labels().contains_key(annotations::NO_MEMBERS),
             requests: Requests::from_annotations(object),
             lone_reference: if parsed.spec.is_ok() {
                 None
@@ -100,14 +107,14 @@ impl Snapshot {
             && self.spec().is_some() == other.spec().is_some()
     }
 
-    /// Explains how to end a deletion that the operator's finalizer blocks. The advice is not to bind a role, because
+    /// Explains how to end a deletion that the operator's finalizer blocks. The advice names a cluster-wide role, because
     /// no `RoleBinding` can be created in a namespace that is being deleted (M13).
     pub(crate) fn finalizer_advice(&self) -> String {
         let Self { namespace, name, .. } = self;
         format!(
             "the operator is not allowed to remove this MetricAutoscaler's finalizer, because the namespace's \
-             RoleBinding is gone: set the chart value members.clusterRights=true, or run kubectl patch mas \
-             {name} -n {namespace} --type=merge -p '{{\"metadata\": {{\"finalizers\": null}}}}'"
+             RoleBinding is gone: bind the ClusterRole metric-autoscaler-metadata of config/guard to it, or run \
+             kubectl patch mas {name} -n {namespace} --type=merge -p '{{\"metadata\": {{\"finalizers\": null}}}}'"
         )
     }
 

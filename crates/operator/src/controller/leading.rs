@@ -103,6 +103,7 @@ fn context(process: Process, term: &Term, watches: &CancellationToken) -> Contex
         events: Arc::new(events),
         members,
         profiles,
+        label_turn: args.namespace.is_none().then(Arc::default),
         epoch: u64::try_from(term.epoch).unwrap_or(0),
         metrics: Arc::new(metrics),
         client,

@@ -118,6 +118,9 @@ impl<'a> Worker<'a> {
                 edited = self.autoscaler.edited() => match edited {
                     Some(()) => {
                         due = clock.boot().max(earliest);
+                        if self.autoscaler.is_exception_edited() {
+                            self.take(Turn::RecordException).await;
+                        }
                         continue;
                     }
                     None => return true,

@@ -111,6 +111,7 @@ fn remember(status: &mut Status, memory: &Memory) {
 /// Adds the result of the last membership check to the status, and renders the summary.
 fn add_members(status: &mut Status, summary: Option<Summary>, autoscaler: &Autoscaler, now: Timestamp) {
     set_membership(status, autoscaler, now);
+    status.lowering_exception = autoscaler.exception.as_deref().cloned();
     let report = autoscaler.membership.report.as_deref();
     if let Some(write) = report.and_then(|report| report.scaled.as_deref()) {
         record_write(status, write);

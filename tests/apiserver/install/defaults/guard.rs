@@ -1,5 +1,8 @@
 //! The policy `who-may-lower`, as it is installed: which StatefulSets it covers, and which writes.
 
+mod exception;
+mod label;
+
 use acceptance::docs::marked;
 use autoscaler_api::KIND;
 use autoscaler_testkit::wait::eventually;
@@ -8,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Installer, User, assert_refused, cpu};
 use crate::install::manifests::guard::wait_lowerable;
-use crate::test_env::{DEADLINE, TestEnv};
+use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 const POLICY: &str = "who-may-lower";
 
@@ -29,6 +32,10 @@ pub(super) async fn create_members(env: &TestEnv, name: &str, more: Value) {
     env.typed("apply -f -", &stateful_set(env, name, 3).to_string())
         .await
         .unwrap();
+    create_autoscaler(env, name, more).await;
+}
+
+async fn create_autoscaler(env: &TestEnv, name: &str, more: Value) {
     let mut spec = cpu();
     spec["membership"] = json!({"profileName": "vernemq"});
     spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
@@ -152,4 +159,83 @@ async fn m12_guard_covers_only_members_that_are_active_or_paused(#[case] install
     operator.process.kill();
     env.edit("dry-run", json!({"spec": {"mode": "Active"}})).await;
     wait_lowerable(&env, "dry-run", 1, false).await;
+}
+
+#[rstest]
+#[case::stale_count(false, false)]
+#[case::lost_field(true, false)]
+#[case::stale_count_on_the_server_side(false, true)]
+#[case::lost_field_on_the_server_side(true, true)]
+#[tokio::test]
+async fn m12_refused_deploy_keeps_its_members_with_the_count_that_the_refusal_names_first(
+    #[case] has_lost_the_field: bool,
+    #[case] is_server_side: bool,
+) {
+    let name = format!("deploy-{has_lost_the_field}-{is_server_side}");
+    let env = Installer::Manifests.env(&name).await;
+    let apply = format!("apply --server-side={is_server_side} -f -");
+    let mut manifest = stateful_set(&env, "broker", 4);
+    env.typed(&apply, &manifest.to_string()).await.unwrap();
+    create_autoscaler(&env, "broker", json!({})).await;
+    wait_lowerable(&env, "broker", 1, false).await;
+
+    manifest["spec"]["template"]["spec"]["containers"][0]["image"] = json!("newer");
+    let replicas = if has_lost_the_field { json!(null) } else { json!(2) };
+    json_patch::merge(&mut manifest, &json!({"spec": {"replicas": replicas}}));
+    let refusal = env.typed(&apply, &manifest.to_string()).await.unwrap_err();
+    let (_, message) = refusal.split_once("denied request: ").unwrap();
+    let (cause, remedy) = message.split_once("apply replicas: ").unwrap();
+    assert!(!cause.contains("Replicas") && !cause.contains("allow-lowering-to"));
+    manifest["spec"]["replicas"] = remedy.split(' ').next().unwrap().parse().unwrap();
+    env.typed(&apply, &manifest.to_string()).await.unwrap();
+    let show = "get statefulset broker -o jsonpath={.spec.replicas},{.spec.template.spec.containers[0].image}";
+    assert_eq!(env.typed(show, "").await.unwrap(), "4,newer");
+
+    manifest["spec"]["ordinals"] = json!({"start": 1});
+    let refusal = env.typed(&apply, &manifest.to_string()).await.unwrap_err();
+    assert_contains(&refusal, "apply replicas: 4 and ordinals.start: 0");
+    manifest["spec"]["ordinals"] = json!({"start": 0});
+    env.typed(&apply, &manifest.to_string()).await.unwrap();
+}
+
+#[tokio::test]
+async fn m12_owner_may_scale_down_only_while_the_autoscaler_reports_target_managed() {
+    let env = Installer::Manifests.env("owned").await;
+    env.give_rights_to_members().await;
+    let create = "create configmap owner -o jsonpath={.metadata.uid}";
+    let uid = env.typed(create, "").await.unwrap();
+    let owner = json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid, "controller": true});
+    let write = async |replicas: u32| {
+        let mut set = stateful_set(&env, "broker", replicas);
+        set["metadata"]["ownerReferences"] = json!([owner]);
+        env.typed("apply -f -", &set.to_string()).await
+    };
+    write(3).await.unwrap();
+    create_autoscaler(&env, "broker", json!({})).await;
+    wait_lowerable(&env, "broker", 1, false).await;
+    let operator = env.operator().await;
+    env.wait_condition("broker", "Ready", "False", "TargetManaged").await;
+    wait_lowerable(&env, "broker", 1, true).await;
+    write(2).await.unwrap();
+
+    let pause = json!({"metricautoscaler.dev/paused-until": "2100-01-01T00:00:00Z"});
+    for (edit, undo) in [
+        (json!({"spec": {"mode": "Paused"}}), json!({"spec": {"mode": "Active"}})),
+        (
+            json!({"metadata": {"annotations": pause}}),
+            json!({"metadata": {"annotations": null}}),
+        ),
+    ] {
+        env.edit("broker", edit.clone()).await;
+        wait_effective_mode(&env, "broker", "Paused").await;
+        wait_lowerable(&env, "broker", 1, false).await;
+        assert_refused(&write(1).await.map(drop), POLICY, &edit);
+        env.edit("broker", undo).await;
+        wait_lowerable(&env, "broker", 1, true).await;
+    }
+
+    // The status of an older spec does not lift the guard.
+    operator.process.kill();
+    env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;
+    wait_lowerable(&env, "broker", 1, false).await;
 }

@@ -1,6 +1,6 @@
 //! The admission policies of `config/guard`. Only the operator may scale down a StatefulSet that has members (M12), and
-//! the operator may change nothing on an autoscaler except its own finalizer and the status, and nothing on a pod
-//! except its deletion cost (R34).
+//! the operator may change nothing on an autoscaler except its own finalizer, its own label and the status, and
+//! nothing on a pod except its deletion cost (R34).
 
 use std::fs;
 use std::time::Duration;
@@ -42,6 +42,7 @@ pub(crate) async fn enforce(env: &TestEnv) {
         "what-the-operator-deletes",
         "what-the-operator-writes",
         "who-may-lower",
+        "members-stay-guarded",
     ] {
         default.enforce(policy, env).await;
     }
@@ -199,7 +200,7 @@ async fn m12_service_account_that_merely_shares_the_operators_name_cannot_scale_
 #[case::without_the_permission_to_write_a_status(false)]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_write_status: bool) {
+async fn operator_may_patch_only_its_own_finalizer_and_label_on_an_autoscaler(#[case] may_write_status: bool) {
     let env = TestEnv::new("guard-writes").await;
     env.give_rights_to_members().await;
     if !may_write_status {
@@ -207,7 +208,8 @@ async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_
             .await;
     }
     env.autoscale("web", "Deployment", "web", "").await;
-    let theirs = json!({"metadata": {"finalizers": ["example.com/theirs"]}});
+    env.autoscale("set", "StatefulSet", "set", "").await;
+    let theirs = json!({"metadata": {"finalizers": ["example.com/theirs"], "labels": {"app": "web"}}});
     env.edit("web", theirs).await;
     Rendered::new("guard")
         .await
@@ -228,6 +230,8 @@ async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_
         spec,
         r#"{"metadata": {"annotations": {"metricautoscaler.dev/allow-lowering-to": "0"}}}"#,
         r#"{"metadata": {"labels": {"team": "one"}}}"#,
+        r#"{"metadata": {"labels": {"app": "other"}}}"#,
+        r#"{"metadata": {"labels": {"app": null, "metricautoscaler.dev/no-members": "true"}}}"#,
         r#"{"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "ConfigMap", "name": "x", "uid": "x"}]}}"#,
         r#"{"metadata": {"finalizers": null}}"#,
         r#"{"metadata": {"finalizers": ["example.com/theirs", "metricautoscaler.dev/other"]}}"#,
@@ -236,8 +240,15 @@ async fn operator_may_patch_only_its_own_finalizer_on_an_autoscaler(#[case] may_
         assert_mentions(&output.stderr, &["what-the-operator-writes", "denied request"]);
     }
     let held = r#"{"metadata": {"finalizers": ["example.com/theirs", "metricautoscaler.dev/operation"]}}"#;
-    let output = patch(as_the_operator(&env), held).await;
-    assert!(output.success, "{}", output.stderr);
+    let label = r#"{"metadata": {"labels": {"metricautoscaler.dev/no-members": "true"}}}"#;
+    for allowed in [held, label] {
+        let output = patch(as_the_operator(&env), allowed).await;
+        assert!(output.success, "{}", output.stderr);
+    }
+    // The autoscaler of a StatefulSet can get members later.
+    let who = as_the_operator(&env);
+    let output = dry_run(&env, &["patch", "mas", "set", "--type=merge", "--patch", label, &who]).await;
+    assert_mentions(&output.stderr, &["what-the-operator-writes", "denied request"]);
     // The policy does not apply to users, such as the administrator who runs the tests.
     let patched = dry_run(
         &env,

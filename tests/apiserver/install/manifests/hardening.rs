@@ -265,7 +265,7 @@ async fn operator_has_only_the_expected_write_permissions() {
             "create events",
             "create leases",
             "patch deployments/scale",
-            // This is for the finalizer, and its role is bound only in namespaces that use membership (M13).
+            // This is for the finalizer and the label, to which an admission policy confines it (M12, M13).
             "patch metricautoscalers",
             "patch metricautoscalers/status",
             "patch replicasets/scale",

@@ -3,12 +3,13 @@
 use autoscaler_api::annotations;
 use autoscaler_api::conditions::clip;
 use autoscaler_api::gates::BuiltInGate;
+use autoscaler_api::status::MAX_EXCEPTION;
 use autoscaler_promql::mistakes::LINT_IGNORE;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 
-/// The requests that the user makes through annotations (R38, R45, M6, M10, M14a, M25).
+/// The requests that the user makes through annotations (R38, R45, M6, M10, M12, M14a, M25).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Requests {
     /// The ID of the operation to abort.
@@ -23,12 +24,15 @@ pub(crate) struct Requests {
     pub lint_ignore: String,
     /// The list of ignored gates, as written.
     pub ignore_gates: String,
+    /// The exception from the guard, exactly as written, because the guard compares it with the status.
+    pub allow_lowering_to: Option<String>,
 }
 
 impl Requests {
     pub(super) fn from_annotations(object: &DynamicObject) -> Self {
         let written = |name: &str| object.annotations().get(name).map(|value| value.trim().to_owned());
         let names = |text: String| text.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>();
+        let exception = object.annotations().get(annotations::ALLOW_LOWERING_TO);
         Self {
             abort: written(annotations::ABORT),
             retry: written(annotations::RETRY),
@@ -38,6 +42,7 @@ impl Requests {
                 .map(|text| text.parse().or(Err(text))),
             lint_ignore: written(LINT_IGNORE).unwrap_or_default(),
             ignore_gates: written(annotations::IGNORE_GATES).unwrap_or_default(),
+            allow_lowering_to: exception.filter(|text| text.chars().count() <= MAX_EXCEPTION).cloned(),
         }
     }
 
