@@ -179,7 +179,7 @@ async fn apply_documented_values(ns: &TestNamespace) {
     };
     assert_eq!(count("servicemonitors,prometheusrules -l release=RELEASE").await, 2);
     assert_eq!(count("networkpolicies").await, 3);
-    assert_eq!(count("validatingadmissionpolicies").await, 6);
+    assert_eq!(count("validatingadmissionpolicies").await, 7);
     // The control plane aggregates roles asynchronously.
     eventually("the operator has the permissions", DEADLINE, || async {
         let rights = run(ns, &format!("kubectl auth can-i --list -n messaging --as={OPERATOR}")).await;

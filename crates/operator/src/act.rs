@@ -140,7 +140,7 @@ async fn write(
     decided: &Decided,
     (from, to): (Replicas, Replicas),
 ) -> Effect {
-    if autoscaler.has_members() || autoscaler.snapshot.terminating {
+    if autoscaler.has_members() || autoscaler.snapshot.is_terminating() {
         return Effect::Held;
     }
     let retries = &context.targets.retries;

@@ -23,8 +23,9 @@ use crate::context::Context;
 /// How long an unused exception lasts. That leaves a GitOps tool the time for a second commit.
 const EXCEPTION_LIFETIME: SignedDuration = SignedDuration::from_hours(1);
 
-/// How long no autoscaler is labeled after a failure. Without the guard, the operator lacks the permission.
-const LABEL_RETRY: Duration = Duration::from_mins(5);
+/// How long no autoscaler is labeled after a failure. Without the guard, the operator lacks the permission, and more
+/// frequent denials would fire the alert `MetricAutoscalerForbidden`.
+const LABEL_RETRY: Duration = Duration::from_hours(1);
 
 /// Records a new exception, and lets it expire once the StatefulSet's spec has changed or its time is over.
 pub(crate) async fn follow_exception(context: &Context, autoscaler: &mut Autoscaler) {
@@ -41,7 +42,7 @@ pub(crate) async fn follow_exception(context: &Context, autoscaler: &mut Autosca
             value: Some(value),
         }));
     }
-    let Some(exception) = autoscaler.exception.as_mut().filter(|it| !it.expired) else {
+    let Some(exception) = autoscaler.exception.as_mut().filter(|exception| !exception.expired) else {
         return;
     };
     if let Some(generation) = Box::pin(target_generation(context, &autoscaler.snapshot)).await {
@@ -57,7 +58,7 @@ pub(crate) async fn follow_exception(context: &Context, autoscaler: &mut Autosca
 /// Reads the generation of the StatefulSet from the API server, because a paused autoscaler does not watch its target.
 async fn target_generation(context: &Context, snapshot: &Snapshot) -> Option<i64> {
     let sets: Api<StatefulSet> = Api::namespaced(context.client.clone(), &snapshot.namespace);
-    let reference = snapshot.reference().filter(|it| it.kind == "StatefulSet")?;
+    let reference = snapshot.reference().filter(|target| target.kind == "StatefulSet")?;
     let read = context
         .guard
         .read("read the target", sets.get_metadata(&reference.name));
@@ -72,7 +73,7 @@ pub(crate) fn label_without_members(context: &Context, autoscaler: &mut Autoscal
     if let Some(turn) = &context.label_turn
         && autoscaler.labeling.is_none()
         && !snapshot.has_no_members_label
-        && snapshot.reference().is_some_and(|it| it.kind != "StatefulSet")
+        && snapshot.reference().is_some_and(|target| target.kind != "StatefulSet")
     {
         // The write bypasses the request queue, in which it would take the place of a more urgent one.
         let (client, guard) = (context.client.clone(), context.guard.with_own_slots(1));

@@ -64,25 +64,27 @@ pub(crate) async fn report_generation(context: &Context, autoscaler: &mut Autosc
     let Some((generation, _)) = autoscaler.status.delayed_generation.take() else {
         return;
     };
-    // A pending write may await the next evaluation's messages, so leave the generation to that evaluation.
-    if !autoscaler.status.is_flushed() {
-        return;
-    }
-    let mut next = autoscaler.status.newest();
-    next.observed_generation = Some(generation);
-    autoscaler.status.keep(&next);
-    let now = autoscaler.now(&context.clock);
-    deliver(context, autoscaler, now).await;
+    report_change(context, autoscaler, |next| next.observed_generation = Some(generation)).await;
 }
 
-/// Reports an edit of the annotation `allow-lowering-to`, without waiting for the next evaluation.
+/// Reports an edit of the annotation `allow-lowering-to`.
 pub(crate) async fn report_exception(context: &Context, autoscaler: &mut Autoscaler) {
-    // A pending write may await the next evaluation's messages.
+    let exception = autoscaler.exception.as_deref().cloned();
+    report_change(context, autoscaler, |next| next.lowering_exception = exception).await;
+}
+
+/// Reports a change between evaluations.
+async fn report_change(
+    context: &Context,
+    autoscaler: &mut Autoscaler,
+    change: impl FnOnce(&mut Status),
+) {
+    // A pending write may await the next evaluation's messages, so leave the change to that evaluation.
     if !autoscaler.status.is_flushed() {
         return;
     }
     let mut next = autoscaler.status.newest();
-    next.lowering_exception = autoscaler.exception.as_deref().cloned();
+    change(&mut next);
     autoscaler.status.keep(&next);
     let now = autoscaler.now(&context.clock);
     deliver(context, autoscaler, now).await;

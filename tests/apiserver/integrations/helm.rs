@@ -273,6 +273,6 @@ async fn upgrade_installs_the_policies_whatever_the_old_values_and_takes_over_an
     let show = "kubectl get validatingadmissionpolicies -o jsonpath='{.items[*].spec.failurePolicy}'";
     for flags in ["--take-ownership --force-conflicts", "--set members.guard=true"] {
         let policies = env.shell(&format!("{upgrade} {flags} >/dev/null; {show}")).await;
-        assert_eq!(policies, "Fail Fail Fail Ignore Fail", "{flags}");
+        assert_eq!(policies, "Fail Fail Fail Fail Ignore Fail", "{flags}");
     }
 }

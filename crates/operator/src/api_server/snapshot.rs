@@ -12,10 +12,6 @@ pub(crate) use requests::Requests;
 
 /// One revision of an autoscaler, as the watch delivered it.
 #[derive(Debug)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "they are independent facts about the object"
-)]
 pub(crate) struct Snapshot {
     pub namespace: String,
     pub name: String,
@@ -25,8 +21,6 @@ pub(crate) struct Snapshot {
     pub resource_version: String,
     /// The `metadata.creationTimestamp`.
     pub created: Timestamp,
-    /// Whether the autoscaler is being deleted.
-    pub terminating: bool,
     /// The `metadata.deletionTimestamp`.
     pub deleted: Option<Timestamp>,
     /// Whether the autoscaler has the operator's finalizer.
@@ -64,7 +58,6 @@ impl Snapshot {
             generation: metadata.generation.unwrap_or_default(),
             resource_version: metadata.resource_version.clone()?,
             created: object.creation_timestamp().map_or(Timestamp::MAX, |time| time.0),
-            terminating: metadata.deletion_timestamp.is_some(),
             deleted: metadata.deletion_timestamp.as_ref().map(|time| time.0),
             has_finalizer: object.finalizers().iter().any(|name| name == annotations::FINALIZER),
             has_no_members_label: object.labels().contains_key(annotations::NO_MEMBERS),
@@ -102,9 +95,14 @@ impl Snapshot {
     /// the requests in annotations, and whether the spec is valid.
     pub(crate) fn has_same_requests(&self, other: &Self) -> bool {
         self.generation == other.generation
-            && self.terminating == other.terminating
+            && self.is_terminating() == other.is_terminating()
             && self.requests == other.requests
             && self.spec().is_some() == other.spec().is_some()
+    }
+
+    /// Returns whether the autoscaler is being deleted.
+    pub(crate) fn is_terminating(&self) -> bool {
+        self.deleted.is_some()
     }
 
     /// Explains how to end a deletion that the operator's finalizer blocks. The advice names a cluster-wide role, because

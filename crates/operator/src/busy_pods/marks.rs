@@ -67,7 +67,7 @@ async fn after_decision(context: &Context, autoscaler: &mut Autoscaler, decided:
         (Effect::Queued | Effect::Superseded, _) => return,
         (Effect::Held | Effect::Scaled { .. } | Effect::Failed(_), _) => {}
     }
-    let may_mark = seen.mode == Mode::Active && !autoscaler.snapshot.terminating;
+    let may_mark = seen.mode == Mode::Active && !autoscaler.snapshot.is_terminating();
     if input.pods.is_none() {
         return;
     }

@@ -159,7 +159,7 @@ impl Supervisor {
         let conflicts = &self.context.conflicts;
         let acting = snapshot.spec().filter(|spec| {
             // A temporary pause keeps the record, so that no younger autoscaler undoes the user's override (R38).
-            limited_mode(spec.mode, self.context.settings.max_mode) == Mode::Active && !snapshot.terminating
+            limited_mode(spec.mode, self.context.settings.max_mode) == Mode::Active && !snapshot.is_terminating()
         });
         match acting {
             Some(spec) => {

@@ -111,7 +111,9 @@ async fn seen(
         .map_err(unreadable)?;
     let target = target(input, memory, &reference).await;
     memory.denied_read.record((), &target, &context.targets.retries);
-    if matches!(target, Err(TargetError::NotFound { .. })) && input.snapshot.terminating && input.snapshot.has_finalizer
+    if matches!(target, Err(TargetError::NotFound { .. }))
+        && input.snapshot.is_terminating()
+        && input.snapshot.has_finalizer
     {
         return Err(input.blocked(reason::TARGET_NOT_FOUND, input.snapshot.finalizer_advice()));
     }

@@ -65,7 +65,7 @@ async fn uninstall(env: &TestEnv, installer: Installer) {
         run(plane, additions).await;
         run(plane, &marked("uninstall-kubectl")[0]).await;
         // Users can still write autoscalers, so the policies stay.
-        assert_eq!(count_policies(plane).await, 10);
+        assert_eq!(count_policies(plane).await, 12);
         run(plane, &marked("uninstall-all")[0]).await;
     } else {
         run(plane, &marked("uninstall-helm")[0]).await;

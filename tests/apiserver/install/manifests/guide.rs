@@ -84,7 +84,7 @@ async fn each_documented_overlay_renders_the_expected_settings() {
             .filter(|object| object["kind"] == "ValidatingAdmissionPolicy");
         assert_eq!(
             policies.count(),
-            if number == 4 { 0 } else { 5 },
+            if number == 4 { 0 } else { 6 },
             "only the namespaced overlay has no policies"
         );
         if number == 3 {

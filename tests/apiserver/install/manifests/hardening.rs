@@ -264,6 +264,8 @@ async fn operator_has_only_the_expected_write_permissions() {
         let expected = [
             "create events",
             "create leases",
+            // Its role is bound only in namespaces that use membership, and an admission policy confines it (M26).
+            "delete persistentvolumeclaims",
             "patch deployments/scale",
             // This is for the finalizer and the label, to which an admission policy confines it (M12, M13).
             "patch metricautoscalers",

@@ -243,14 +243,14 @@ impl Intent {
 fn version(snapshot: &Snapshot) -> Version {
     Version {
         generation: snapshot.generation,
-        terminating: snapshot.terminating,
+        terminating: snapshot.is_terminating(),
         paused_until: snapshot.requests.paused_until.clone().and_then(Result::ok),
     }
 }
 
 /// Returns the reason to stop operations if the autoscaler is being deleted, or `spec.membership` was removed.
 fn stop(snapshot: &Snapshot) -> Option<Stop> {
-    if snapshot.terminating {
+    if snapshot.is_terminating() {
         return Some(Stop::Deleted);
     }
     let spec = snapshot.spec()?;

@@ -121,7 +121,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         // If the target is missing, end the operation only if the autoscaler is being deleted. Otherwise wait, because
         // a target that is replaced with `--cascade=orphan` is briefly missing.
         Err(CheckError::NoTarget(_))
-            if parts.snapshot.terminating && parts.membership.current.is_busy() && !must_wait =>
+            if parts.snapshot.is_terminating() && parts.membership.current.is_busy() && !must_wait =>
         {
             let outcome = deletion::end_without_target(context, parts).await;
             return report::without_check("the StatefulSet no longer exists", outcome);

@@ -261,8 +261,10 @@ async fn take_finalizer(
     // Do not trust the snapshot: a lagging watch may still show the previous operation's finalizer, which has been
     // removed.
     let has_finalizer = parts.membership.has_finalizer;
-    let is_on =
-        !needs_finalizer || has_finalizer || parts.snapshot.terminating || finalizer::set(context, parts, true).await?;
+    let is_on = !needs_finalizer
+        || has_finalizer
+        || parts.snapshot.is_terminating()
+        || finalizer::set(context, parts, true).await?;
     is_on.then_some(()).ok_or(NotReady::Changed)
 }
 

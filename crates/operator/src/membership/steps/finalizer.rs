@@ -61,7 +61,7 @@ pub(super) async fn release(context: &Context, parts: &mut MembershipParts<'_>) 
     };
     let Snapshot { namespace, name, .. } = parts.snapshot;
     let error = match error {
-        ApiError::Forbidden(_) if parts.snapshot.terminating => parts.snapshot.finalizer_advice(),
+        ApiError::Forbidden(_) if parts.snapshot.is_terminating() => parts.snapshot.finalizer_advice(),
         error => error.to_string(),
     };
     tracing::warn!(%namespace, %name, %error, "failed to remove the finalizer from the autoscaler");

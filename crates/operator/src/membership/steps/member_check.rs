@@ -384,7 +384,7 @@ async fn extra(
             extra.may_delete_claims = Some(claims::may_delete(reader).await?);
         }
     }
-    if parts.snapshot.terminating && work.is_some() {
+    if parts.snapshot.is_terminating() && work.is_some() {
         extra.is_namespace_going = reader.is_namespace_going().await?;
     }
     Ok(extra)
