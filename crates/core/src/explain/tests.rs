@@ -224,6 +224,9 @@ fn each_limit_has_a_message() {
         LimitCause::MissingMembership {
             profile: "vernemq".to_owned(),
         },
+        LimitCause::MissingMembership {
+            profile: "opensearch".to_owned(),
+        },
         data_gap(false),
         data_gap(true),
         LimitCause::AwaitsSamples {
