@@ -1164,7 +1164,7 @@ spec:
                 description: "Adds the step `move` to the drain, which disconnects the member's clients a few at a time. It uses the requests of `rebalance`, and goes on for as long as the member's connections fall. If clients remain then, the leave is aborted. Default: no such step."
                 properties:
                   backlog:
-                    description: "The counters of the messages that wait on the member. While their number grows, no leave begins, and the next step is not sent. Default: none."
+                    description: "The queries from which the operator estimates how many messages to offline sessions the commit would lose. No leave begins above 0.1. Default: none."
                     properties:
                       added:
                         description: The query for the number of messages that the member has queued since its start.
@@ -1253,6 +1253,11 @@ spec:
                           rule: "!has(self.http) || !has(self.promql)"
                         - message: "a promql query goes to Prometheus, not to members: remove `of`"
                           rule: "!has(self.of) || !has(self.promql)"
+                      millisecondsPerSession:
+                        description: "Milliseconds that the commit takes for each of those sessions: 1 to 60000, default 10."
+                        maximum: 60000
+                        minimum: 1
+                        type: integer
                       removed:
                         description: "The queries for the numbers of those messages that it has delivered or discarded: 1 to 8."
                         items:
@@ -1344,6 +1349,94 @@ spec:
                         maxItems: 8
                         minItems: 1
                         type: array
+                      sessions:
+                        description: "The query for the number of the member's offline sessions. Default: none, so the commit is assumed to take 3 seconds."
+                        properties:
+                          expr:
+                            description: |-
+                              The CEL expression that evaluates the response. docs/guide/profiles.md has its grammar.
+
+                              Example: `json.table.size() > 0 && json.table.all(row, row.Running)`
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          http:
+                            description: "The request to the member. The expression reads the response from the variables json and status. Default: no request. The expression then reads the variable `members`, the member list that the queried member reports."
+                            properties:
+                              body:
+                                description: "A template for the JSON body. Default: none."
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              method:
+                                description: The HTTP method. Default GET.
+                                enum:
+                                - GET
+                                - POST
+                                - PUT
+                                - DELETE
+                                type: string
+                              path:
+                                description: A template for the URL path, without the query string.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              query:
+                                description: The URL query parameters. They are sent in this order.
+                                items:
+                                  properties:
+                                    name:
+                                      description: >-
+                                        A template for the parameter's name. If `value` is not set, the name is sent
+                                        without '='.
+                                      maxLength: 1024
+                                      minLength: 1
+                                      type: string
+                                    value:
+                                      description: "A template for the parameter's value. Default: none."
+                                      maxLength: 1024
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 16
+                                type: array
+                                nullable: true
+                            required:
+                            - path
+                            type: object
+                            nullable: true
+                          of:
+                            description: |-
+                              Which members are queried. The result is true only if it is true for all of them. This field is allowed only in gates, doneWhen and residue, because the other queries have fixed recipients. Default: EachMember in gates, otherwise Leaving.
+
+                              Leaving: the member that leaves.
+
+                              EachSurvivor: every other member.
+
+                              EachMember: every member.
+                            enum:
+                            - Leaving
+                            - EachSurvivor
+                            - EachMember
+                            type: string
+                          promql:
+                            description: >-
+                              A template for a PromQL query that returns one number. The expression reads the
+                              number from the variable `value`. This field is allowed only in gates and
+                              progress.
+                            maxLength: 4096
+                            minLength: 1
+                            type: string
+                        required:
+                        - expr
+                        type: object
+                        x-kubernetes-validations:
+                        - message: set either http or promql, not both
+                          rule: "!has(self.http) || !has(self.promql)"
+                        - message: "a promql query goes to Prometheus, not to members: remove `of`"
+                          rule: "!has(self.of) || !has(self.promql)"
+                        nullable: true
                     required:
                     - added
                     - removed

@@ -139,6 +139,11 @@ spec:
         expr: json.filter(node, member.name in node)[0][member.name].queue_drop
       - http: {path: /status.json}
         expr: json.filter(node, member.name in node)[0][member.name].queue_unhandled
+      # Before VerneMQ 2.1.2, this includes connected WebSocket clients, so the estimate is too high.
+      sessions:
+        http: {path: /status.json}
+        expr: json.filter(node, member.name in node)[0][member.name].num_offline
+      millisecondsPerSession: 10
   drained:
     expr: "!(leaving.name in members)"
   progress:

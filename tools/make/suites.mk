@@ -156,7 +156,9 @@ VERNEMQ ?=
 test-vernemq: binaries ## Test real VerneMQ: the simulator's contract, a leave with queued messages, and a join with an API key (VERNEMQ=DIR)
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
-	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq)
+	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 2 $(or $(FILTER),membership::vernemq --skip vernemq::offline)
+	@# These tests mostly wait, because the operator measures for three minutes before each leave.
+	$(if $(FILTER),,VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture membership::vernemq::offline)
 
 .PHONY: test-side-by-side
 test-side-by-side: binaries ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)

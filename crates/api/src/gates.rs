@@ -17,7 +17,7 @@ pub enum BuiltInGate {
     ReadinessProbe,
     /// The operator may not delete the claim of a member that has left, so that claim would block the next join.
     VolumeClaims,
-    /// The leaving member receives messages for clients that are offline.
+    /// The commit would lose too many of the messages that arrive for offline sessions.
     Backlog,
     /// Some clients of the leaving member cannot be moved.
     Clients,

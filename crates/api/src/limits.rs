@@ -68,5 +68,7 @@ pub const MAX_ACT_SECONDS: i32 = 60;
 pub const MAX_SOURCE_NAME: usize = 63;
 /// The largest value of a profile's `moveClients.waitSeconds`.
 pub const MAX_MOVE_WAIT_SECONDS: i32 = 240;
+/// The largest value of a profile's `moveClients.backlog.millisecondsPerSession`.
+pub const MAX_SESSION_MILLISECONDS: i32 = 60_000;
 /// The largest value of `rebalance.clientsPerSecond`, and of a profile's `moveClients.clientsPerSecond`.
 pub const MAX_CLIENTS_PER_SECOND: i32 = 32;

@@ -38,6 +38,17 @@ pub trait PromQlSource: Send + Sync {
     fn ask<'a>(&'a self, query: &'a str) -> BoxFuture<'a, Option<f64>>;
 }
 
+/// The results of the queries in a profile's `moveClients.backlog`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BacklogReading {
+    /// The number of messages that the member has queued since its start.
+    pub added: i64,
+    /// The number of those that it has neither delivered nor discarded.
+    pub waiting: i64,
+    /// The number of its offline sessions, if the profile counts them.
+    pub sessions: Option<u32>,
+}
+
 /// The result of a membership check: the parts of the core's `World` that come from the profile.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
@@ -57,8 +68,8 @@ pub struct Found {
     pub drained: Fact,
     /// The value of the profile's `progress`, which changes while a drain advances.
     pub progress: Option<i64>,
-    /// The number of messages that wait on the subject, if the profile has `moveClients.backlog`.
-    pub backlog: Option<i64>,
+    /// The subject's backlog, if the profile has `moveClients.backlog` and all of its queries have a result.
+    pub backlog: Option<BacklogReading>,
     /// One message for the user per failed request or unreadable response. The messages contain no response body and no
     /// secret.
     pub trouble: Vec<String>,

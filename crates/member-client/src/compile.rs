@@ -118,9 +118,13 @@ impl Compiler {
         let removed = self.each(&backlog.removed, |compiler, at, ask| {
             compiler.question(&format!("spec.moveClients.backlog.removed[{at}]"), ask, position)
         });
+        let sessions = self.optional(backlog.sessions.as_ref(), |compiler, ask| {
+            compiler.question("spec.moveClients.backlog.sessions", ask, position)
+        });
         Some(BacklogPart {
             added: added?,
             removed: removed?,
+            sessions: sessions?,
         })
     }
 

@@ -27,7 +27,7 @@ mod template;
 mod tls;
 
 pub use act::{ActRequest, Acted};
-pub use check::{CheckRequest, Found, MemberFacts, PromQlSource};
+pub use check::{BacklogReading, CheckRequest, Found, MemberFacts, PromQlSource};
 pub use client::MembersError;
 pub use cluster::{Cluster, Container, Credential, CredentialError, Pod};
 pub use profile::Compiled;

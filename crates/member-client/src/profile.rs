@@ -72,6 +72,7 @@ pub(crate) struct Request {
 pub(crate) struct BacklogPart {
     pub(crate) added: CompiledQuestion,
     pub(crate) removed: Vec<CompiledQuestion>,
+    pub(crate) sessions: Option<CompiledQuestion>,
 }
 
 #[derive(Debug)]

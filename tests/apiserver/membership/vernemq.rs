@@ -3,6 +3,7 @@
 mod crowd;
 mod cycles;
 mod devices;
+mod fleet;
 mod gates;
 mod leaver;
 mod offline;

@@ -3,6 +3,7 @@
 
 mod broker;
 pub mod clients;
+pub mod mosquitto;
 mod nodes;
 pub mod paho;
 mod reading;

@@ -249,8 +249,8 @@ reasons! {
         "Wait, or set the annotation metricautoscaler.dev/retry as the message says.";
     /// A scale-down would lose data, keep clients offline, or block the next scale-up.
     SHRINK_HELD = "ShrinkHeld", &[(MembershipStable, True), (ScalingLimited, True)],
-        "Change what the message names, or wait until the backlog stops growing. To accept the risk, name the gate in \
-         the annotation metricautoscaler.dev/ignore-gates.";
+        "Change what the message names, or wait until offline sessions get fewer messages. To accept the risk, name the \
+         gate in the annotation metricautoscaler.dev/ignore-gates.";
     /// All members respond, agree and are healthy.
     MEMBERS_AGREE = "MembersAgree", &[(MembershipHealthy, True)], "";
     /// The members could not be checked yet, or are settling after a join or an aborted leave.

@@ -1,11 +1,14 @@
 //! The fields with which a profile moves clients, for `spec.rebalance` and during a leave.
 
+use std::time::Duration;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HttpRequest, Question};
 use crate::limits::{
-    MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS, MAX_STEPS, MAX_TEMPLATE,
+    MAX_CLIENTS_PER_SECOND, MAX_EXPRESSION, MAX_METRIC_NAME, MAX_MOVE_WAIT_SECONDS, MAX_SESSION_MILLISECONDS,
+    MAX_STEPS, MAX_TEMPLATE,
 };
 
 /// The requests that count, list and disconnect a member's clients.
@@ -56,21 +59,38 @@ pub struct MoveClients {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "FailingProbes")]
     pub failing_probes: Option<FailingProbes>,
-    /// The counters of the messages that wait on the member. While their number grows, no leave begins, and the next step
-    /// is not sent. Default: none.
+    /// The queries from which the operator estimates how many messages to offline sessions the commit would lose. No
+    /// leave begins above 0.1. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Backlog")]
     pub backlog: Option<Backlog>,
 }
 
-/// The counters whose difference is the number of messages that wait on a member.
+/// The queries for the messages that wait on a member, and for its offline sessions.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
 pub struct Backlog {
     /// The query for the number of messages that the member has queued since its start.
     pub added: Question,
     /// The queries for the numbers of those messages that it has delivered or discarded: 1 to 8.
     #[schemars(length(min = 1, max = MAX_STEPS))]
     pub removed: Vec<Question>,
+    /// The query for the number of the member's offline sessions. Default: none, so the commit is assumed to take 3
+    /// seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Question")]
+    pub sessions: Option<Question>,
+    /// Milliseconds that the commit takes for each of those sessions: 1 to 60000, default 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "i32", range(min = 1, max = MAX_SESSION_MILLISECONDS))]
+    pub milliseconds_per_session: Option<i32>,
+}
+
+impl Backlog {
+    /// Returns the time that the commit takes for each offline session.
+    pub fn per_session(&self) -> Duration {
+        Duration::from_millis(self.milliseconds_per_session.unwrap_or(10).unsigned_abs().into())
+    }
 }
 
 /// The probes that fail while a member refuses new clients.

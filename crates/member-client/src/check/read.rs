@@ -7,7 +7,7 @@ use autoscaler_core::Quantity;
 use autoscaler_core::membership::{Fact, Gate, Operation, View};
 use cel::Value;
 
-use super::{Found, MemberFacts, Responses};
+use super::{BacklogReading, Found, MemberFacts, Responses};
 use crate::client::{RequestFailure, describe_error, is_denied, is_success};
 use crate::cluster::Pod;
 use crate::expression::values::{as_bool, as_texts, as_whole, texts};
@@ -193,11 +193,20 @@ impl Reading<'_> {
         }
     }
 
-    fn backlog(&self) -> Option<i64> {
+    fn backlog(&self) -> Option<BacklogReading> {
         let backlog = self.context.profile.backlog.as_ref()?;
+        let added = self.number(&backlog.added)?;
         let mut removed = backlog.removed.iter();
-        removed.try_fold(self.number(&backlog.added)?, |left, ask| {
-            left.checked_sub(self.number(ask)?)
+        let waiting = removed.try_fold(added, |left, ask| left.checked_sub(self.number(ask)?))?;
+        let sessions = match &backlog.sessions {
+            // VerneMQ subtracts its connections from its sessions, so a probe's connection can make the number negative.
+            Some(ask) => Some(u32::try_from(self.number(ask)?.max(0)).ok()?),
+            None => None,
+        };
+        Some(BacklogReading {
+            added,
+            waiting,
+            sessions,
         })
     }
 

@@ -60,7 +60,7 @@ fn asks<'a>(context: &RequestContext<'a>, with_gates: bool) -> Vec<&'a CompiledQ
     let backlog = profile
         .backlog
         .iter()
-        .flat_map(|it| it.removed.iter().chain([&it.added]));
+        .flat_map(|it| it.removed.iter().chain([&it.added]).chain(&it.sessions));
     single
         .into_iter()
         .chain(of_steps)

@@ -1,6 +1,6 @@
 //! Compiles a profile's rebalance requests, and validates the step that uses them in a leave.
 
-use autoscaler_api::limits::{MAX_CLIENTS_PER_SECOND, MAX_MOVE_WAIT_SECONDS};
+use autoscaler_api::limits::{MAX_CLIENTS_PER_SECOND, MAX_MOVE_WAIT_SECONDS, MAX_SESSION_MILLISECONDS};
 use autoscaler_api::profile::{ListQuery, ProfileSpec, RebalanceRequests};
 
 use super::Compiler;
@@ -39,6 +39,7 @@ pub(super) fn validate_move(compiler: &mut Compiler, spec: &ProfileSpec) {
             "must name a step of spec.drain that is not the first, and that does not follow a commit",
         );
     }
+    let per_session = step.backlog.as_ref().and_then(|it| it.milliseconds_per_session);
     for (field, value, most) in [
         (
             "spec.moveClients.clientsPerSecond",
@@ -46,6 +47,11 @@ pub(super) fn validate_move(compiler: &mut Compiler, spec: &ProfileSpec) {
             MAX_CLIENTS_PER_SECOND,
         ),
         ("spec.moveClients.waitSeconds", step.wait_seconds, MAX_MOVE_WAIT_SECONDS),
+        (
+            "spec.moveClients.backlog.millisecondsPerSession",
+            per_session.unwrap_or(1),
+            MAX_SESSION_MILLISECONDS,
+        ),
     ] {
         if !(1..=most).contains(&value) {
             compiler.error(field, &format!("must be 1 to {most}"));

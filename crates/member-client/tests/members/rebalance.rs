@@ -111,6 +111,11 @@ fn m24_invalid_move_step_is_rejected_with_its_field() {
         ("/moveClients/before", json!("soft"), "before"),
         ("/moveClients/clientsPerSecond", json!(33), "clientsPerSecond"),
         ("/moveClients/waitSeconds", json!(0), "waitSeconds"),
+        (
+            "/moveClients/backlog/millisecondsPerSession",
+            json!(0),
+            "backlog.millisecondsPerSession",
+        ),
     ] {
         let mut spec = spec();
         *spec.pointer_mut(pointer).unwrap() = value;

@@ -275,6 +275,21 @@ async fn drain_progress_is_unknown_if_the_status_response_is_invalid() {
 }
 
 #[rstest]
+#[case::offline_sessions(json!(40), Some(40))]
+#[case::only_a_probe_is_connected(json!(-1), Some(0))]
+#[case::unreadable(Value::Null, None)]
+#[tokio::test]
+async fn m25_backlog_is_known_only_with_its_sessions(#[case] offline: Value, #[case] expected: Option<u32>) {
+    let fixture = three().await;
+    let status =
+        json!({"queue_in": 100, "queue_out": 60, "queue_drop": 7, "queue_unhandled": 3, "num_offline": offline});
+    fixture.all_respond(STATUS, &json!([{fixture.name(2): status}]));
+    let found = fixture.look().await.backlog;
+    let found = found.map(|it| (it.added, it.waiting, it.sessions));
+    assert_eq!(found, expected.map(|sessions| (100, 30, Some(sessions))));
+}
+
+#[rstest]
 #[case::calm(Some(0.0), Fact::Yes)]
 #[case::a_split(Some(1.0), Fact::No)]
 #[case::part_of_one(Some(0.3), Fact::No)]

@@ -7,6 +7,7 @@ mod evaluation;
 mod execution;
 pub(crate) mod intent;
 pub(crate) mod leftovers;
+pub(crate) mod loss;
 pub(crate) mod newcomers;
 mod operation;
 pub(crate) mod parts;
@@ -149,7 +150,8 @@ impl MembershipState {
 
     /// Returns whether the members must be checked now. In steady state, a check is due every five minutes (M14b). It
     /// is due at once if the cluster is unhealthy, if some pods were not searched for leftover drain effects yet, or if
-    /// the replica count has changed or should change.
+    /// the replica count has changed or should change. It is also due when a scale-down is no longer desired, because the
+    /// status may still say why none begins.
     pub(crate) fn is_check_due(&self, last_replicas: Option<Replicas>, now: BootTime) -> bool {
         let (Some(last), CurrentOperation::Nothing) = (&self.checks.last, &self.current) else {
             return true;
@@ -161,6 +163,7 @@ impl MembershipState {
             || actionable.is_some() && self.pods.leftovers != Leftovers::None
             || self.checks.is_periodic_check_due(now)
             || last_replicas.is_some_and(|replicas| replicas != last.replicas)
+            || last.wants_fewer && desired.is_none_or(|desired| desired >= last.replicas)
             || desired.is_some_and(|desired| desired != last.replicas) && satisfied.as_deref() != intent.as_ref()
     }
 

@@ -13,6 +13,7 @@
 //! run every five minutes (M14b).
 
 mod aborts;
+mod backlog;
 mod claims;
 mod conditions;
 mod credentials;

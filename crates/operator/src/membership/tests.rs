@@ -1,6 +1,7 @@
 //! Tests the driver against a simulated API server and simulated members: the order of writes, and a crash at every
 //! point.
 
+mod backlog;
 mod brokers;
 mod clients;
 mod cluster;

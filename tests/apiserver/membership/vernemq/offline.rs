@@ -1,160 +1,228 @@
-//! Real brokers leave while messages arrive for their offline sessions (M25). Prints the figures of `docs/benchmarks.md`.
+//! Real brokers leave, or stay, while messages arrive for their offline sessions (M25). Prints the figures of
+//! `docs/benchmarks.md`.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
+use std::fs;
 
-use autoscaler_testkit::mqtt::Client;
-use autoscaler_testkit::vernemq::clients;
+use autoscaler_api::conditions::reason;
+use autoscaler_testkit::process::Process;
+use autoscaler_testkit::vernemq::mosquitto;
+use autoscaler_testkit::wait::eventually_slowly;
 use rstest::rstest;
-use tokio::time::{Instant, interval};
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
 
-use super::{Brokers, Pods};
+use super::devices::Devices;
+use super::fleet::Fleet;
+use super::{Brokers, Pods, TIMEOUT};
+use crate::membership::member_cluster::MemberCluster;
+use crate::membership::profiles::shipped;
 
-const SESSIONS: u32 = 300;
-const PER_SECOND: u32 = 20;
+const REMEDY: &str = "wait until its offline sessions get fewer messages";
+/// The number of connected clients, which get 50 messages a second in all.
+const CONNECTED: u32 = 200;
 
-/// Offline sessions on all brokers, and a publisher that sends to each in turn.
-struct Offline {
-    publisher: Client,
-    /// The number of acknowledged messages. Each has its own number as its content.
-    sent: u32,
+async fn two_brokers() -> Brokers {
+    Brokers::start_with(2, "noauth", Pods::WithExampleProbes).await
 }
 
-impl Offline {
-    async fn new(brokers: &Brokers, count: u32) -> Self {
-        for session in 0..SESSIONS {
-            let connection = clients::subscribe(brokers.address(session % count), &format!("away-{session}")).await;
-            connection.unwrap().disconnect().await.unwrap();
-        }
-        for ordinal in 0..count {
-            brokers.wait_subscriptions(ordinal, SESSIONS).await;
-        }
-        let publisher = Client::connect(brokers.address(0), "to-away", true).await.unwrap();
-        Self { publisher, sent: 0 }
-    }
-
-    async fn publish(&mut self) {
-        let topic = format!("away-{}", self.sent % SESSIONS);
-        self.publisher.publish(&topic, &self.sent.to_string()).await.unwrap();
-        self.sent += 1;
-    }
-
-    /// Publishes until `end` is ready.
-    async fn publish_until(&mut self, end: impl Future<Output = ()>) {
-        let (mut end, mut ticks) = (Box::pin(end), interval(Duration::from_secs(1) / PER_SECOND));
-        loop {
-            tokio::select! {
-                () = &mut end => return,
-                _ = ticks.tick() => self.publish().await,
-            }
-        }
-    }
-
-    /// Connects every session, and returns the numbers of the messages that none has got.
-    async fn lost(&self, brokers: &Brokers) -> BTreeSet<u32> {
-        let mut lost: BTreeSet<u32> = (0..self.sent).collect();
-        for session in 0..SESSIONS {
-            for message in clients::fetch(brokers.address(0), &format!("away-{session}"))
-                .await
-                .unwrap()
-            {
-                lost.remove(&message.parse().unwrap());
-            }
-        }
-        lost
-    }
+/// Connects clients to the second broker, beside this many offline sessions, and publishes to them.
+async fn connect(brokers: &Brokers, offline: u32) -> (Devices, [JoinSet<()>; 2]) {
+    let devices = Devices::new("device");
+    devices.traffic().endpoints = vec![brokers.address(0)];
+    let ids = (0..CONNECTED).map(|number| format!("device-{number}"));
+    let clients = devices.start(brokers.address(1), ids).await;
+    brokers.wait_subscriptions(0, offline + CONNECTED).await;
+    let publisher = devices.start_publisher(brokers.address(0), CONNECTED, 50).await;
+    (devices, [clients, publisher])
 }
 
-#[rstest]
-#[case::messages_stop(false)]
-#[case::gate_is_ignored(true)]
+fn estimate_in(message: &str) -> Option<f64> {
+    let (_, rest) = message.split_once(" about ")?;
+    rest.split_once(" messages")?.0.parse().ok()
+}
+
+/// Returns the estimated loss in the last event with this reason that has one, and otherwise zero.
+async fn estimate(cluster: &MemberCluster, reason: &str) -> f64 {
+    let events = cluster.env.events("broker", reason).await;
+    let mut estimates = events.iter().filter_map(|event| estimate_in(event.message.as_ref()?));
+    estimates.next_back().unwrap_or_default()
+}
+
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
-async fn m25_broker_stays_while_its_offline_sessions_get_messages(#[case] is_ignored: bool) {
-    let brokers = Brokers::start_with(2, "noauth", Pods::WithExampleProbes).await;
+async fn m25_abandoned_session_does_not_hold_a_leave() {
+    let brokers = two_brokers().await;
     let cluster = &brokers.cluster;
-    let mut offline = Offline::new(&brokers, 2).await;
-    let _operator = cluster.env.operator().await;
-    offline
-        .publish_until(async {
-            cluster.autoscale(100.0).await;
-            cluster
-                .wait_held(2, "backlog", "wait until those clients connect")
-                .await;
-            if is_ignored {
-                cluster.ignore_gates("backlog").await;
-                cluster.wait_left(2).await;
-            }
-        })
-        .await;
-    cluster.wait_left(2).await;
-    let lost = offline.lost(&brokers).await.len();
-    println!(
-        "backlog, ignored: {is_ignored}: {lost} of {} acknowledged messages lost",
-        offline.sent
-    );
-    assert!(is_ignored || lost == 0);
-}
-
-/// Each case has five leaves. `periods` are the seconds with and without messages, which repeat.
-#[rstest]
-#[case::long_pauses(&[(40, 95), (15, 130), (60, 80)])]
-#[case::short_pauses(&[(10, 20), (25, 50), (5, 75), (30, 65)])]
-#[tokio::test]
-#[ignore = "needs VerneMQ: make test-vernemq"]
-async fn m25_leaves_commit_only_in_the_pauses_of_messages_for_offline_sessions(#[case] periods: &[(u64, u64)]) {
-    let brokers = Brokers::start_with(6, "noauth", Pods::WithExampleProbes).await;
-    let cluster = &brokers.cluster;
-    let mut offline = Offline::new(&brokers, 6).await;
+    let mut fleet = Fleet::new(&brokers, 1).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(100.0).await;
-    let commits = || cluster.calls("--kill_sessions");
-    // The messages that began to arrive just before a commit or during it, which no gate can foresee.
-    let mut exposed = BTreeSet::new();
-    let traffic = async {
-        for &(busy, quiet) in periods.iter().cycle() {
-            let (began, first) = (Instant::now(), offline.sent);
-            let is_committed = async || {
-                let operation = cluster.env.status("broker").await.operation;
-                operation.is_some_and(|it| it.doing.is_some_and(|doing| doing.contains("can no longer be undone")))
-            };
-            let before = commits();
-            let mut is_exposed = is_committed().await;
-            offline
-                .publish_until(tokio::time::sleep_until(began + Duration::from_secs(3)))
-                .await;
-            let early = commits();
-            is_exposed |= early > before;
-            offline
-                .publish_until(tokio::time::sleep_until(began + Duration::from_secs(busy)))
-                .await;
-            assert_eq!(
-                commits(),
-                early,
-                "a broker has committed while its sessions got messages"
-            );
-            if is_exposed {
-                exposed.extend(first..offline.sent);
-            }
-            tokio::time::sleep(Duration::from_secs(quiet)).await;
-        }
-    };
-    let leaves = async {
-        for count in (1..6).rev() {
-            cluster.wait_pods(count).await;
-        }
-    };
-    tokio::select! {
-        () = brokers.follow_pods(|_| ()) => {}
-        () = traffic => {}
-        () = leaves => {}
-    }
-    let lost = offline.lost(&brokers).await;
+    fleet.publish_until(1.0, cluster.wait_left(2)).await;
+    let (estimate, lost) = (estimate(cluster, reason::OPERATION_BEGUN).await, fleet.lost().await);
     println!(
-        "five leaves: {} of {} acknowledged messages lost; {} were published during a commit",
-        lost.len(),
-        offline.sent,
-        exposed.len()
+        "one abandoned session: estimated {estimate}, lost {lost} of {}",
+        fleet.sent
     );
-    assert!(lost.is_subset(&exposed), "{lost:?}");
+    assert!((0.005..0.02).contains(&estimate) && lost <= 1);
+    assert_eq!(cluster.warnings().await, [""; 0]);
+}
+
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_clients_that_exit_when_they_are_moved_do_not_abort_the_leave() {
+    let brokers = two_brokers().await;
+    let cluster = &brokers.cluster;
+    let mut clients = Vec::new();
+    for client in (0..5).map(Fleet::client) {
+        let (broker, log) = (brokers.address(1), cluster.env.directory.join(&client));
+        let spec = tokio::task::spawn_blocking(move || mosquitto::subscriber(broker, &client, &log));
+        clients.push(Process::spawn(&spec.await.unwrap().unwrap()).unwrap());
+    }
+    let mut fleet = Fleet::from_sessions(&brokers, 5).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(100.0).await;
+    fleet.publish_until(5.0, cluster.wait_left(2)).await;
+    for client in &clients {
+        assert!(!client.is_running());
+        let log = fs::read_to_string(client.log_path()).unwrap();
+        fleet.received.extend(log.lines().map(str::to_owned));
+    }
+    let (estimate, lost) = (estimate(cluster, reason::OPERATION_ADVANCED).await, fleet.lost().await);
+    println!("five clients exit: estimated {estimate}, lost {lost} of {}", fleet.sent);
+    assert!((0.1..1.0).contains(&estimate) && lost <= 3);
+    assert_eq!(cluster.warnings().await, [""; 0]);
+}
+
+/// The clients that wake keep the backlog from growing.
+#[rstest]
+#[case::steady(0.22, 60, false)]
+#[case::waking(0.22, 60, true)]
+#[case::busy(7.0, 420, false)]
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_fleet_holds_the_leave_without_a_disconnect_until_a_quiet_hour(
+    #[case] per_second: f64,
+    #[case] messages: u32,
+    #[case] wakes: bool,
+) {
+    let brokers = two_brokers().await;
+    let cluster = &brokers.cluster;
+    let mut fleet = Fleet::new(&brokers, 200).await;
+    let (devices, _tasks) = connect(&brokers, 200).await;
+    let _operator = cluster.env.operator().await;
+    fleet.wakes = wakes;
+    cluster.autoscale(100.0).await;
+    let held = [REMEDY, "add backlog to the annotation"];
+    fleet.publish_until(per_second, cluster.wait_summary(&held)).await;
+    let held = cluster.env.status("broker").await.summary;
+    let held = estimate_in(&held.unwrap()).unwrap();
+    fleet.publish_some(per_second, messages).await;
+    let last_wakes = fleet.stop_waking();
+    fleet.received = fleet.publish_until(per_second, last_wakes).await;
+    assert!((0.4..1.6).contains(&(held / (2.0 * per_second))), "{held}");
+    assert_eq!(cluster.calls("/cluster/leave"), 0);
+    assert_eq!(devices.traffic().outages.len(), 0);
+
+    fleet.publish_until(1.0 / 60.0, cluster.wait_left(2)).await;
+    let (estimate, lost) = (estimate(cluster, reason::OPERATION_BEGUN).await, fleet.lost().await);
+    println!(
+        "200 sessions, {per_second} a second, waking: {wakes}: held at {held}; left at {estimate}, lost {lost} of {}",
+        fleet.sent
+    );
+    assert!(lost <= 1);
+    assert_eq!(cluster.warnings().await, [reason::SHRINK_HELD]);
+}
+
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_burst_that_begins_while_clients_move_is_waited_out() {
+    let brokers = two_brokers().await;
+    let cluster = &brokers.cluster;
+    let mut fleet = Fleet::new(&brokers, 200).await;
+    let (devices, _tasks) = connect(&brokers, 200).await;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(100.0).await;
+    eventually_slowly("clients move", TIMEOUT, || async {
+        !devices.traffic().outages.is_empty()
+    })
+    .await;
+    // The messages to the connected clients have not counted.
+    let before = estimate(cluster, reason::OPERATION_BEGUN).await;
+    fleet.publish_some(20.0, 1_800).await;
+    assert_eq!(cluster.calls("--kill_sessions"), 0);
+    cluster.wait_left(2).await;
+    let lost = fleet.lost().await;
+    println!("a burst: estimated {before} before it, lost {lost} of {}", fleet.sent);
+    assert_eq!(lost, 0);
+    assert_eq!(cluster.warnings().await, [""; 0]);
+}
+
+/// The profile is a copy from version 0.10.0, which does not count the sessions.
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_unreadable_counter_holds_the_leave_until_the_profile_is_corrected() {
+    let brokers = two_brokers().await;
+    let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
+    let mut fleet = Fleet::new(&brokers, 20).await;
+    let mut profile: Value = serde_saphyr::from_str(&shipped()).unwrap();
+    profile["metadata"]["name"] = json!(env.namespace);
+    let backlog = &mut profile["spec"]["moveClients"]["backlog"];
+    let (added, removed) = (backlog["added"].take(), backlog["removed"].take());
+    *backlog = json!({"added": {"http": added["http"], "expr": "json[0].queued"}, "removed": removed});
+    env.create(&profile.to_string()).await;
+    let _operator = env.operator().await;
+    cluster.autoscale_by(&env.namespace, 100.0).await;
+    cluster.wait_held(2, "backlog", "cannot be read").await;
+
+    let corrected = json!({"moveClients": {"backlog": {"added": added}}});
+    cluster.edit_profile(corrected).await;
+    fleet.publish_until(1.0 / 60.0, cluster.wait_left(2)).await;
+    assert!(fleet.lost().await <= 1);
+}
+
+/// Ten leaves, each at a rate whose estimated loss is 0.09 messages.
+#[rstest]
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_leave_near_the_limit_loses_next_to_nothing(
+    #[values(5, 20, 50, 200, 500)] sessions: u32,
+    #[values(1, 2)] round: u32,
+) {
+    let brokers = two_brokers().await;
+    let cluster = &brokers.cluster;
+    let mut fleet = Fleet::new(&brokers, sessions).await;
+    fleet.seed = sessions + round;
+    let _operator = cluster.env.operator().await;
+    cluster.autoscale(100.0).await;
+    fleet
+        .publish_until(9.0 / f64::from(sessions), cluster.wait_left(2))
+        .await;
+    let (estimate, lost) = (estimate(cluster, reason::OPERATION_BEGUN).await, fleet.lost().await);
+    println!(
+        "near the limit, {sessions} sessions: estimated {estimate}, lost {lost} of {}",
+        fleet.sent
+    );
+    assert!(estimate <= 0.1 && lost <= 2);
+    assert!(cluster.env.events("broker", reason::OPERATION_ABORTED).await.is_empty());
+}
+
+/// Measures the profile's `millisecondsPerSession`, and the cost of ignoring the gate.
+#[rstest]
+#[tokio::test]
+#[ignore = "needs VerneMQ: make test-vernemq"]
+async fn m25_ignored_gate_costs_some_seconds_of_traffic(#[values(20, 200, 1_000, 3_000)] sessions: u32) {
+    const PER_SECOND: f64 = 50.0;
+    let brokers = two_brokers().await;
+    let cluster = &brokers.cluster;
+    let mut fleet = Fleet::new(&brokers, sessions).await;
+    cluster.autoscale(100.0).await;
+    cluster.ignore_gates("backlog").await;
+    let _operator = cluster.env.operator().await;
+    fleet.publish_until(PER_SECOND, cluster.wait_left(2)).await;
+    let lost = fleet.lost().await;
+    let seconds = f64::from(lost) / PER_SECOND;
+    println!(
+        "gate ignored, {sessions} sessions: lost {lost}, which is {seconds:.2} s of traffic, or {:.1} ms a session",
+        1_000.0 * seconds / f64::from(sessions)
+    );
+    assert!(lost < fleet.sent / 2);
 }

@@ -28,6 +28,8 @@ pub(crate) struct LastCheck {
     pub at: BootTime,
     pub replicas: Replicas,
     pub is_healthy: bool,
+    /// Whether a scale-down was desired, and could begin.
+    pub wants_fewer: bool,
 }
 
 impl CheckSchedule {

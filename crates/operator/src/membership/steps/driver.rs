@@ -148,6 +148,7 @@ async fn check_and_act(context: &Context, parts: &mut MembershipParts<'_>) -> Me
         at: check.at,
         replicas: check.world.target.replicas,
         is_healthy: healthy.reason == reason::MEMBERS_AGREE,
+        wants_fewer: intent.may_begin() && check.world.wish.desired < check.world.target.replicas,
     };
     let membership = &mut *parts.membership;
     membership.record_check(summary, &check.world, &check.live.cluster.pods, check.now);

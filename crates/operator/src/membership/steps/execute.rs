@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use super::member_check::{MemberCheck, reader};
 use super::progress::{Activity, NotReady, Outcome, Progress, Stage};
 use super::send::{Act, ScaleWrite, lower, raise, send};
-use super::{aborts, conditions, finalizer, gates, move_clients, rebalance, waits};
+use super::{aborts, backlog, conditions, finalizer, gates, move_clients, rebalance, waits};
 use crate::api_server::events::EventNote;
 use crate::api_server::guard::CallError;
 use crate::autoscaler::scale_attempt::{ScaleAttempt, log_scaled};
@@ -54,7 +54,7 @@ pub(super) fn begin(
         Ok(operation) => operation,
         Err(stable) => return Progress::new(stage, Activity::idle(stable)),
     };
-    if let Some(stable) = gates::refusal(&operation, check, parts.membership) {
+    if let Some(stable) = gates::refusal(&operation, check) {
         // Watch the backlog only while no other gate is closed, because that takes a check in every second.
         if check.holds.iter().all(|hold| hold.gate == BuiltInGate::Backlog) {
             parts.membership.checks.due = Some(context.clock.boot().plus(SAMPLE_INTERVAL));
@@ -62,7 +62,7 @@ pub(super) fn begin(
         return Progress::new(stage, Activity::idle(stable));
     }
     let activity = conditions::activity(&operation, None, &parts.snapshot.requests);
-    let doing = activity.doing.clone().unwrap_or_default();
+    let doing = backlog::with_loss(activity.doing.clone().unwrap_or_default(), check);
     parts.membership.begin_operation(operation, check.profile.clone());
     check_soon(context, parts.membership);
     Progress {

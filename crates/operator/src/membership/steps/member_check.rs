@@ -12,7 +12,7 @@ use autoscaler_core::membership::{
     undrained,
 };
 use autoscaler_core::{Quantity, Reading, Replicas};
-use autoscaler_member_client::{CheckRequest, Found, Members, PromQlSource};
+use autoscaler_member_client::{BacklogReading, CheckRequest, Found, Members, PromQlSource};
 use autoscaler_promql::{PlannedQuery, Prometheus};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -29,6 +29,7 @@ use crate::clock::BootTime;
 use crate::context::Context;
 use crate::membership::profiles::{CheckedProfile, ProfileError};
 use crate::membership::state::MembershipState;
+use crate::membership::state::backlog::Estimate;
 use crate::membership::state::intent::Intent;
 use crate::membership::state::leftovers::disregard;
 use crate::membership::state::parts::MembershipParts;
@@ -58,7 +59,9 @@ pub(super) struct MemberCheck {
     /// The result of each gate's PromQL query, by the name of the gate.
     pub gate_values: BTreeMap<String, Quantity>,
     /// The backlog of the examined member, if its profile reads one.
-    pub backlog: Option<i64>,
+    pub backlog: Option<BacklogReading>,
+    /// What the commit of the next leave would lose, while a scale-down is desired. `backlog.rs` sets it.
+    pub estimate: Option<Estimate>,
     /// The built-in gates that are not open. `gates.rs` adds them.
     pub holds: Vec<Hold>,
     /// The message about a member that rejected the credential.
@@ -249,6 +252,7 @@ pub(super) async fn check_members(
     };
     Ok(MemberCheck {
         backlog,
+        estimate: None,
         holds: Vec::new(),
         returning,
         pod_start,

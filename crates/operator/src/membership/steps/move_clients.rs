@@ -12,15 +12,16 @@ use autoscaler_api::profile::MoveClients;
 use autoscaler_core::membership::{Clients, Leave, Operation, Work};
 use autoscaler_member_client::{Compiled, RebalanceMember};
 
-use super::conditions;
 use super::disconnect::{ROUND, disconnect_some};
 use super::member_check::{Hold, MemberCheck};
 use super::progress::{Progress, Stage};
 use super::waits::Described;
+use super::{backlog, conditions};
 use crate::api_server::events::EventNote;
 use crate::api_server::snapshot::Requests;
 use crate::context::Context;
 use crate::membership::state::MembershipState;
+use crate::membership::state::backlog::Estimate;
 use crate::membership::state::client_move::ClientMove;
 use crate::membership::state::intent::Intent;
 use crate::membership::state::parts::MembershipParts;
@@ -69,10 +70,16 @@ pub(super) fn set_clients_state(
         Clients::Stalled
     } else if check.hold(BuiltInGate::Backlog).is_none() {
         Clients::Moved
-    } else if seconds_after_wait < profile.machine().times.stall.get() {
-        Clients::Moving
     } else {
-        Clients::Stalled
+        // A burst is waited out. After that, an abort would have moved the clients in vain, so it takes more (M25).
+        let stall = profile.machine().times.stall.get();
+        match check.estimate {
+            _ if seconds_after_wait < stall => Clients::Moving,
+            Some(Estimate::Known(loss)) if !loss.is_far_above_limit() => Clients::Moved,
+            // One missing sample decides nothing.
+            Some(Estimate::Measuring) if seconds_after_wait < 2 * stall => Clients::Moving,
+            Some(Estimate::Known(_) | Estimate::Measuring | Estimate::Unreadable) | None => Clients::Stalled,
+        }
     };
 }
 
@@ -159,8 +166,8 @@ async fn round(
     Ok(())
 }
 
-/// Ends the step once the operation has gone past it. Returns an event if clients remained for the next step, which the
-/// user has allowed.
+/// Ends the step once the operation has gone past it. Returns an event if the next step may lose messages, because clients
+/// remain or offline sessions get messages.
 pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> Option<EventNote> {
     let operation = membership.current.get()?;
     if operation.is_moving_clients(check.profile.compiled.machine()) {
@@ -168,12 +175,15 @@ pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> O
     }
     let goes_on = matches!(operation.work, Work::Leave(Leave::Draining { .. }));
     let state = membership.execution.client_move.take()?;
-    if !goes_on || state.remaining == Some(0) {
-        return None;
-    }
-    let message = format!(
-        "the operator has stopped moving clients, and the leave goes on: {}",
-        state.describe()
-    );
+    let message = match state.remaining {
+        _ if !goes_on => return None,
+        Some(0) if backlog::loss(check).is_none() => return None,
+        Some(0) => "no client remains, and the leave goes on".to_owned(),
+        Some(_) | None => format!(
+            "the operator has stopped moving clients, and the leave goes on: {}",
+            state.describe()
+        ),
+    };
+    let message = backlog::with_loss(message, check);
     Some(EventNote::operation(reason::OPERATION_ADVANCED, false, message))
 }

@@ -17,7 +17,7 @@ pub(super) struct Progress {
     pub event: Option<EventNote>,
     /// The result of the act or the end that the state machine has asked for, if it has.
     pub outcome: Option<Outcome>,
-    /// The event for clients that remain after the step `move`.
+    /// The event for clients that remain after the step `move`, or for the estimated loss of the commit.
     pub unmoved_clients: Option<EventNote>,
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use autoscaler_core::membership::{Effect, Fact, Operation, Reply, View};
 use autoscaler_member_client::{
-    ActRequest, Acted, CheckRequest, ClientId, Cluster, Compiled, Found, MemberFacts, Members, PromQlSource,
-    RebalanceMember,
+    ActRequest, Acted, BacklogReading, CheckRequest, ClientId, Cluster, Compiled, Found, MemberFacts, Members,
+    PromQlSource, RebalanceMember,
 };
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
@@ -42,6 +42,7 @@ struct State {
     checks: u32,
     /// The messages that wait on the examined member.
     backlog: i64,
+    offline_sessions: u32,
     hides_backlog: bool,
     act_delay: Duration,
     /// The pods that fail to join the cluster.
@@ -75,9 +76,13 @@ impl Brokers {
         self.state.lock().unwrap().hides_backlog = is_hidden;
     }
 
-    /// Queues a message for an offline session.
-    pub(super) fn queue_message(&self) {
-        self.state.lock().unwrap().backlog += 1;
+    pub(super) fn set_offline_sessions(&self, count: u32) {
+        self.state.lock().unwrap().offline_sessions = count;
+    }
+
+    /// Queues messages for offline sessions.
+    pub(super) fn queue_messages(&self, count: u32) {
+        self.state.lock().unwrap().backlog += i64::from(count);
     }
 
     /// Keeps the second step from finishing. A `progress` of `None` stands for a late response.
@@ -188,6 +193,7 @@ impl Brokers {
             *done = drained.max(is_soft.into());
             *residue = is_soft.into();
         }
+        let queries = profile.move_clients().and_then(|step| step.backlog.as_ref());
         let found = Found {
             views: cluster.pods.iter().map(|pod| view(pod.ordinal)).collect(),
             subject: MemberFacts {
@@ -210,7 +216,13 @@ impl Brokers {
             drained,
             // Each session has one message.
             progress: state.stuck_at.unwrap_or((!is_stopped).then_some(sessions)),
-            backlog: (!is_stopped && !state.hides_backlog).then_some(state.backlog),
+            backlog: (!is_stopped && !state.hides_backlog).then_some(BacklogReading {
+                added: state.backlog,
+                waiting: state.backlog,
+                sessions: queries
+                    .and_then(|it| it.sessions.as_ref())
+                    .map(|_| state.offline_sessions),
+            }),
             trouble: Vec::new(),
             rejection: None,
         };

@@ -95,7 +95,7 @@ impl TestCluster {
         let brokers = Brokers::new(&server, replicas);
         let context = context(&server, &brokers, 1);
         server.put("web", "StatefulSet", &json!({"membership": {"profileName": profile}}));
-        // Otherwise each leave would begin with half a minute of watching. `gates.rs` tests that.
+        // Otherwise each leave would be measured before its commit. `backlog.rs` tests that.
         let ignored = json!({"metricautoscaler.dev/ignore-gates": "backlog"});
         server.edit("web", |object| object["metadata"]["annotations"] = ignored);
         server.serve(&stateful_set("web"), target(replicas));
