@@ -74,11 +74,7 @@ pub(crate) async fn report_exception(context: &Context, autoscaler: &mut Autosca
 }
 
 /// Reports a change between evaluations.
-async fn report_change(
-    context: &Context,
-    autoscaler: &mut Autoscaler,
-    change: impl FnOnce(&mut Status),
-) {
+async fn report_change(context: &Context, autoscaler: &mut Autoscaler, change: impl FnOnce(&mut Status)) {
     // A pending write may await the next evaluation's messages, so leave the change to that evaluation.
     if !autoscaler.status.is_flushed() {
         return;

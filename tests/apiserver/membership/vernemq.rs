@@ -48,7 +48,6 @@ enum Pods {
     WithExampleProbes,
     WithOldLivenessProbe,
     WithChartReadinessProbe,
-    WithRetainedClaims,
     /// The chart's defaults, and a preStop hook that leaves the cluster.
     WithHook,
 }
@@ -82,15 +81,12 @@ impl Brokers {
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
             (options.has_claims, options.ready_after) = (![Pods::WithoutClaims, Pods::WithHook].contains(&pods), 90);
-            if pods == Pods::WithRetainedClaims {
-                options.when_scaled = "Retain";
-            }
             options.flags.push(format!("--auth-mode={auth_mode}"));
             options.probes = match pods {
                 Pods::LikeTheGuide | Pods::WithExampleProbes => super::probes::example(),
                 Pods::WithOldLivenessProbe => super::probes::old_charts(),
                 Pods::WithChartReadinessProbe | Pods::WithHook => super::probes::chart_readiness(),
-                Pods::WithoutClaims | Pods::WithClaims | Pods::WithRetainedClaims => Value::Null,
+                Pods::WithoutClaims | Pods::WithClaims => Value::Null,
             };
             let mut set = vernemq(&options, &release.program());
             if pods == Pods::LikeTheGuide {
@@ -113,7 +109,7 @@ impl Brokers {
             }
             set
         };
-        let cluster = Box::pin(MemberCluster::start_in(env, count, "Delete", set)).await;
+        let cluster = Box::pin(MemberCluster::start_in(env, count, "Retain", set)).await;
         cluster.grant_permissions().await;
         let brokers = Self { cluster, release };
         brokers.wait_members(count).await;

@@ -286,12 +286,12 @@ pub fn back_off(aborts: Aborts, until: Timestamp, id: &str) -> String {
 /// Describes the risk of scaling the application of this profile without `spec.membership` (M25).
 pub fn loses_data(profile: &str) -> String {
     // Search nodes that only route requests have the same image and claims.
-    let condition = if ["elasticsearch", "opensearch"].contains(&profile) {
-        ", if its nodes hold data, loses it when"
+    let risk = if matches!(profile, "elasticsearch" | "opensearch") {
+        "which, if its nodes hold data, loses it when a pod is removed"
     } else {
-        " loses data if"
+        "which loses data if a pod is removed"
     };
-    format!("the StatefulSet runs {profile}, which{condition} a pod is removed before its member has left the cluster")
+    format!("the StatefulSet runs {profile}, {risk} before its member has left the cluster")
 }
 
 /// Describes why such a StatefulSet is not scaled down.

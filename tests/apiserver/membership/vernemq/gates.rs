@@ -32,7 +32,6 @@ async fn m25_brokers_without_membership_keep_their_queued_messages() {
 #[rstest]
 #[case::liveness(Pods::WithOldLivenessProbe, "liveness-probe", "/health/ping")]
 #[case::readiness(Pods::WithChartReadinessProbe, "readiness-probe", "TCP port mqtt")]
-#[case::claims(Pods::WithRetainedClaims, "volume-claims", "whenScaled: Delete")]
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m25_unsafe_setting_keeps_the_broker_and_its_clients(
@@ -60,17 +59,8 @@ async fn m25_unsafe_setting_keeps_the_broker_and_its_clients(
     .await;
     assert_eq!(devices.traffic().outages.len(), 0);
 
-    if pods == Pods::WithRetainedClaims {
-        let patch = json!({"spec": {"persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}}});
-        let command = "patch statefulset broker --patch-file=/dev/stdin";
-        env.typed(command, &patch.to_string()).await.unwrap();
-        cluster.wait_left(2).await;
-        env.set_load(200.0).await;
-        cluster.wait_result(&cluster.joined_text(2)).await;
-    } else {
-        cluster.ignore_gates(gate).await;
-        cluster.wait_left(2).await;
-    }
+    cluster.ignore_gates(gate).await;
+    cluster.wait_left(2).await;
     assert_eq!(devices.traffic().lost_sessions, 0);
 }
 

@@ -18,7 +18,7 @@ use crate::clock::BootTime;
 /// The time between two samples.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time over which the rate is measured.
-pub(crate) const LONGEST_WINDOW: Duration = Duration::from_mins(3);
+pub(crate) const LONGEST_WINDOW: Duration = Duration::from_hours(1);
 /// The longest time between two samples that counts as measured.
 const LONGEST_GAP: Duration = Duration::from_secs(10);
 /// The number of consecutive samples in which a rise of the backlog must show. Messages on their way to connected clients
@@ -79,7 +79,11 @@ impl BacklogWatch {
             self.samples.pop_back();
         }
         self.samples.push_back(self.next_sample(reading, is_idle, now));
-        while self.samples.get(1).is_some_and(|it| now.since(it.at) >= LONGEST_WINDOW) {
+        while self
+            .samples
+            .get(1)
+            .is_some_and(|sample| now.since(sample.at) >= LONGEST_WINDOW)
+        {
             self.samples.pop_front();
         }
     }
@@ -97,7 +101,7 @@ impl BacklogWatch {
             Some(_) if is_idle => (waiting, 0),
             Some(last) => {
                 let recent = self.samples.iter().rev().take(LASTING - 1);
-                let lasting = recent.fold(waiting, |least, it| least.min(it.reading.waiting));
+                let lasting = recent.fold(waiting, |least, sample| least.min(sample.reading.waiting));
                 // With little traffic, the counters show sooner that a message has waited.
                 let older = waiting.saturating_sub(reading.added.saturating_sub(last.reading.added));
                 (last.offline.max(lasting).max(older), last.hiding.saturating_sub(1))
@@ -142,7 +146,10 @@ impl BacklogWatch {
     /// seconds. If too few remain, every message counts.
     fn rate(&self, window: Duration) -> Option<f64> {
         let last = self.samples.back()?;
-        let first = self.samples.iter().rposition(|it| last.at.since(it.at) >= window)?;
+        let first = self
+            .samples
+            .iter()
+            .rposition(|sample| last.at.since(sample.at) >= window)?;
         let (mut all, mut visible) = (Count::default(), Count::default());
         for (before, sample) in self.samples.range(first..).zip(self.samples.range(first + 1..)) {
             let time = sample.at.since(before.at);
@@ -193,6 +200,8 @@ mod tests {
 
     use super::*;
 
+    const WINDOW: Duration = Duration::from_mins(3);
+
     /// Returns the rate that is measured over three minutes. `second` gives the messages of each second: those to offline
     /// sessions, those that waking clients fetch, those to connected clients, and those on their way to the latter.
     fn measure(second: impl Fn(i64) -> [i64; 4]) -> f64 {
@@ -202,7 +211,7 @@ mod tests {
             (added, offline) = (added + arrived + delivered, offline + arrived - fetched);
             watch.record("pod", Some(reading(added, offline + in_flight)), false, at(time));
         }
-        watch.rate(LONGEST_WINDOW).unwrap()
+        watch.rate(WINDOW).unwrap()
     }
 
     fn reading(added: i64, waiting: i64) -> BacklogReading {
@@ -252,6 +261,6 @@ mod tests {
             watch.record("pod", Some(reading(100, 0)), false, at(time));
         }
         watch.record(pod, Some(reading(added, 0)), false, at(time));
-        assert_eq!(watch.rate(LONGEST_WINDOW).is_some(), is_known);
+        assert_eq!(watch.rate(WINDOW).is_some(), is_known);
     }
 }

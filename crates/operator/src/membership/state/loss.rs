@@ -35,8 +35,14 @@ impl Loss {
         self.messages() <= LIMIT
     }
 
+    /// Returns whether the loss justifies an abort. Any excess does if the length of the commit is only assumed.
     pub(crate) fn is_far_above_limit(self) -> bool {
-        self.messages() > ABORT_LIMIT
+        self.messages() > if self.sessions.is_some() { ABORT_LIMIT } else { LIMIT }
+    }
+
+    /// Returns the time in which three messages arrive if the loss is at the limit. A shorter silence proves little.
+    pub(crate) fn sufficient_window(self) -> Duration {
+        Duration::try_from_secs_f64(3.0 * self.commit.as_secs_f64() / LIMIT).unwrap_or(Duration::MAX)
     }
 }
 

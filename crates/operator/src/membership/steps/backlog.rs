@@ -10,8 +10,10 @@ use crate::membership::state::MembershipState;
 use crate::membership::state::backlog::{Estimate, LONGEST_WINDOW};
 use crate::membership::state::loss::{LIMIT, Loss};
 
-/// The number of times by which the first measurement is longer than the one before the commit.
-const LONGER: u32 = 6;
+/// The longest time over which the rate is measured before the commit.
+const COMMIT_WINDOW: Duration = Duration::from_secs(30);
+/// The ratio of the window before a leave to the window before its commit.
+const WINDOW_RATIO: u32 = 6;
 /// The shortest time over which the rate is measured.
 const SHORTEST_WINDOW: Duration = Duration::from_secs(3);
 
@@ -38,10 +40,18 @@ pub(super) fn gate(check: &mut MemberCheck, membership: &mut MembershipState) ->
     }
 
     // Before the commit, only the time since the last client moved counts, because each was offline for a moment.
-    let wait = Duration::from_secs(settings.wait_seconds.unsigned_abs().into()).min(LONGEST_WINDOW / LONGER);
+    let wait = Duration::from_secs(settings.wait_seconds.unsigned_abs().into()).min(COMMIT_WINDOW);
     let is_draining = operation.is_some_and(|operation| operation.work != Work::Leave(Leave::Gating));
-    let window = SHORTEST_WINDOW.max(if is_draining { wait } else { wait * LONGER });
-    let estimate = watch.estimate(window, per_session, check.at);
+    let mut window = SHORTEST_WINDOW.max(if is_draining { wait } else { wait * WINDOW_RATIO });
+    let mut estimate = watch.estimate(window, per_session, check.at);
+    // A large fleet exceeds the limit with messages so rare that this window can lack them by chance.
+    if let Estimate::Known(loss) = estimate
+        && loss.is_within_limit()
+        && !is_draining
+    {
+        window = window.max(loss.sufficient_window().min(LONGEST_WINDOW));
+        estimate = watch.estimate(window, per_session, check.at);
+    }
     check.estimate = Some(estimate);
 
     let (gate, pod) = (BuiltInGate::Backlog, format!("{}-{leaver}", check.live.cluster.target));

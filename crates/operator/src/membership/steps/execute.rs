@@ -179,7 +179,7 @@ pub(super) async fn advance(
         activity,
         event,
         outcome,
-        unmoved_clients: move_clients::finish(parts.membership, check),
+        after_move: move_clients::finish(parts.membership, check),
     }
 }
 

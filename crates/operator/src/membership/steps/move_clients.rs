@@ -175,14 +175,17 @@ pub(super) fn finish(membership: &mut MembershipState, check: &MemberCheck) -> O
     }
     let goes_on = matches!(operation.work, Work::Leave(Leave::Draining { .. }));
     let state = membership.execution.client_move.take()?;
-    let message = match state.remaining {
-        _ if !goes_on => return None,
-        Some(0) if backlog::loss(check).is_none() => return None,
-        Some(0) => "no client remains, and the leave goes on".to_owned(),
-        Some(_) | None => format!(
+    let has_moved_all = state.remaining == Some(0);
+    if !goes_on || has_moved_all && backlog::loss(check).is_none() {
+        return None;
+    }
+    let message = if has_moved_all {
+        "no client remains, and the leave goes on".to_owned()
+    } else {
+        format!(
             "the operator has stopped moving clients, and the leave goes on: {}",
             state.describe()
-        ),
+        )
     };
     let message = backlog::with_loss(message, check);
     Some(EventNote::operation(reason::OPERATION_ADVANCED, false, message))

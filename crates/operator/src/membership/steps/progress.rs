@@ -18,7 +18,7 @@ pub(super) struct Progress {
     /// The result of the act or the end that the state machine has asked for, if it has.
     pub outcome: Option<Outcome>,
     /// The event for clients that remain after the step `move`, or for the estimated loss of the commit.
-    pub unmoved_clients: Option<EventNote>,
+    pub after_move: Option<EventNote>,
 }
 
 impl Progress {
@@ -29,7 +29,7 @@ impl Progress {
             activity,
             event: None,
             outcome: None,
-            unmoved_clients: None,
+            after_move: None,
         }
     }
 }

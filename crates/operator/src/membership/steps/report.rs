@@ -66,7 +66,7 @@ pub(super) fn of_check(
         }
     }
     let mut report = build(healthy, progress.activity, progress.event, progress.outcome);
-    report.events.extend(progress.unmoved_clients);
+    report.events.extend(progress.after_move);
 
     let holds = [BuiltInGate::ReadinessProbe, BuiltInGate::VolumeClaims].map(|gate| check.hold(gate));
     let holds = holds.into_iter().flatten().map(|hold| hold.message.clone());

@@ -70,7 +70,20 @@ async fn m25_large_loss_holds_the_leave_before_any_client_moves(
     cluster.queue_for(2 * MEASURING, rate).await;
     assert!(!cluster.autoscaler.membership.current.is_busy());
     assert_eq!(cluster.disconnects(), 0);
-    assert!(cluster.queue_for(MEASURING + 70, 0).await.is_some());
+    let window = MEASURING.max(sessions * 3 / 10);
+    assert!(cluster.queue_for(window + 70, 0).await.is_some());
+}
+
+/// One message in 200 seconds would lose 0.15 in a commit of 30 seconds.
+#[tokio::test(start_paused = true)]
+async fn m25_pause_between_rare_messages_does_not_let_a_large_fleet_leave() {
+    let mut cluster = TestCluster::with_offline_sessions(3_000);
+    for _ in 0..6 {
+        cluster.brokers.queue_messages(1);
+        cluster.run_for(2, 200).await;
+    }
+    assert_eq!((cluster.members(), cluster.disconnects()), (vec![0, 1, 2], 0));
+    assert_eq!(cluster.condition("MembershipStable").0, "ShrinkHeld");
 }
 
 #[tokio::test(start_paused = true)]
@@ -183,7 +196,7 @@ async fn m25_missing_sample_does_not_interrupt_a_hold() {
 /// Version 0.10.0 stored profiles without these fields, and a custom profile may lack them.
 #[rstest]
 #[case::silence(0, true)]
-#[case::some_messages(22, true)]
+#[case::some_messages(22, false)]
 #[case::many_messages(700, false)]
 #[tokio::test(start_paused = true)]
 async fn m25_profile_without_sessions_assumes_a_commit_of_three_seconds(#[case] rate: u32, #[case] leaves: bool) {
