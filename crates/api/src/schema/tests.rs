@@ -71,7 +71,7 @@ fn status_schema_limits_the_length_of_all_strings_and_lists() {
                 let bounded = field["maxLength"].is_u64() || field["enum"].is_array() || field["format"] == "date-time";
                 assert!(bounded, "{path}");
             }
-            Some("integer" | "object") => {}
+            Some("boolean" | "integer" | "object") => {}
             other => panic!("{path}: {other:?}"),
         });
     }
@@ -115,6 +115,7 @@ fn only_the_status_and_a_few_scalar_fields_of_the_spec_have_defaults() {
         (".spec.mode", json!("Active")),
         (".spec.rebalance.clientsPerSecond", json!(10)),
         (".status", json!({"observedGeneration": -1})),
+        (".status.loweringException.expired", json!(false)),
     ];
     assert_eq!(defaults, expected.map(|(path, default)| (path.to_owned(), default)));
 }
