@@ -46,6 +46,9 @@ enum Pods {
     LikeTheGuide,
     /// The same without that delay at their first start.
     WithExampleProbes,
+    /// The same with a longer delay after a restart. Beside many other tests, a broker that has left takes more than 90
+    /// seconds to start again, and would be Ready before it has confirmed that it serves no clients (M2).
+    WithLongReadinessDelay,
     WithOldLivenessProbe,
     WithChartReadinessProbe,
     /// The chart's defaults, and a preStop hook that leaves the cluster.
@@ -84,6 +87,12 @@ impl Brokers {
             options.flags.push(format!("--auth-mode={auth_mode}"));
             options.probes = match pods {
                 Pods::LikeTheGuide | Pods::WithExampleProbes => super::probes::example(),
+                Pods::WithLongReadinessDelay => {
+                    let mut probes = super::probes::example();
+                    probes["readinessProbe"]["initialDelaySeconds"] = json!(600);
+                    probes["livenessProbe"]["initialDelaySeconds"] = json!(600);
+                    probes
+                }
                 Pods::WithOldLivenessProbe => super::probes::old_charts(),
                 Pods::WithChartReadinessProbe | Pods::WithHook => super::probes::chart_readiness(),
                 Pods::WithoutClaims | Pods::WithClaims => Value::Null,

@@ -3,7 +3,6 @@
 
 mod broker;
 pub mod clients;
-pub mod mosquitto;
 mod nodes;
 pub mod paho;
 mod reading;

@@ -1,11 +1,7 @@
 //! Real brokers leave, or stay, while messages arrive for their offline sessions (M25). Prints the figures of
 //! `docs/benchmarks.md`.
 
-use std::fs;
-
 use autoscaler_api::conditions::reason;
-use autoscaler_testkit::process::Process;
-use autoscaler_testkit::vernemq::mosquitto;
 use autoscaler_testkit::wait::eventually_slowly;
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -22,7 +18,7 @@ const REMEDY: &str = "wait until its offline sessions get fewer messages";
 const CONNECTED: u32 = 200;
 
 async fn two_brokers() -> Brokers {
-    Brokers::start_with(2, "noauth", Pods::WithExampleProbes).await
+    Brokers::start_with(2, "noauth", Pods::WithLongReadinessDelay).await
 }
 
 /// Connects clients to the second broker, beside this many offline sessions, and publishes to them.
@@ -71,21 +67,15 @@ async fn m25_abandoned_session_does_not_hold_a_leave() {
 async fn m25_clients_that_exit_when_they_are_moved_do_not_abort_the_leave() {
     let brokers = two_brokers().await;
     let cluster = &brokers.cluster;
-    let mut clients = Vec::new();
-    for client in (0..5).map(Fleet::client) {
-        let (broker, log) = (brokers.address(1), cluster.env.directory.join(&client));
-        let spec = tokio::task::spawn_blocking(move || mosquitto::subscriber(broker, &client, &log));
-        clients.push(Process::spawn(&spec.await.unwrap().unwrap()).unwrap());
-    }
+    // Without endpoints, they never connect again.
+    let devices = Devices::new("away");
+    let _clients = devices.start(brokers.address(1), (0..5).map(Fleet::client)).await;
     let mut fleet = Fleet::from_sessions(&brokers, 5).await;
     let _operator = cluster.env.operator().await;
     cluster.autoscale(100.0).await;
     fleet.publish_until(5.0, cluster.wait_left(2)).await;
-    for client in &clients {
-        assert!(!client.is_running());
-        let log = fs::read_to_string(client.log_path()).unwrap();
-        fleet.received.extend(log.lines().map(str::to_owned));
-    }
+    assert_eq!(devices.traffic().offline.len(), 5);
+    fleet.received = devices.traffic().received.iter().map(u32::to_string).collect();
     let (estimate, lost) = (estimate(cluster, reason::OPERATION_ADVANCED).await, fleet.lost().await);
     println!("five clients exit: estimated {estimate}, lost {lost} of {}", fleet.sent);
     assert!((0.1..1.0).contains(&estimate) && lost <= 3);
@@ -145,7 +135,7 @@ async fn m25_burst_that_begins_while_clients_move_is_waited_out() {
         !devices.traffic().outages.is_empty()
     })
     .await;
-    // The messages to the connected clients have not counted.
+    // Up to here, only the connected clients have got messages.
     let before = estimate(cluster, reason::OPERATION_BEGUN).await;
     fleet.publish_some(20.0, 1_800).await;
     assert_eq!(cluster.calls("--kill_sessions"), 0);

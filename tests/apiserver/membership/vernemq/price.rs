@@ -61,6 +61,12 @@ async fn day(brokers: &Brokers, devices: &Devices, autoscaler: &Value, pods: Pod
     let began = Instant::now();
     env.edit("broker", json!({"spec": {"cooldown": {"scaleDownSeconds": 0}}}))
         .await;
+    for count in (1..4).rev() {
+        eventually_slowly(&format!("at most {count} replicas"), TIMEOUT, || async {
+            env.replicas("StatefulSet", "broker").await <= count
+        })
+        .await;
+    }
     brokers.wait_members(1).await;
     let seconds = began.elapsed().as_secs();
     env.edit("broker", json!({"spec": {"mode": "Paused"}})).await;

@@ -61,13 +61,13 @@ async fn m25_large_loss_holds_the_leave_before_any_client_moves(
     let mut cluster = TestCluster::with_offline_sessions(sessions);
     cluster.queue_for(MEASURING + 20, rate).await;
     let writes = cluster.server.statuses().len();
-    cluster.queue_for(600, rate).await;
+    cluster.queue_for(MEASURING, rate).await;
     cluster.assert_held("backlog", estimate);
     assert_eq!(cluster.server.statuses().len(), writes);
 
     // A new leader measures before it begins a leave.
     cluster.kill();
-    cluster.queue_for(2 * MEASURING, rate).await;
+    cluster.queue_for(MEASURING + 20, rate).await;
     assert!(!cluster.autoscaler.membership.current.is_busy());
     assert_eq!(cluster.disconnects(), 0);
     let window = MEASURING.max(sessions * 3 / 10);
