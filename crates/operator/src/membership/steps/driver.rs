@@ -89,7 +89,7 @@ async fn check_if_due(context: &Context, parts: &mut MembershipParts<'_>) {
     execution.collect_reply(current, parts.began).await;
     let last_replicas = parts.memory.history.last_replicas;
     if parts.membership.is_check_due(last_replicas, context.clock.boot()) || rebalance::needs_check(parts) {
-        let report = check_and_act(context, parts).await;
+        let report = Box::pin(check_and_act(context, parts)).await;
         parts.membership.report = Some(Box::new(report));
         parts.membership.evaluation.is_new = false;
     }
