@@ -86,6 +86,8 @@ impl Cluster {
         });
         let drained = match self.system {
             System::Leaves => Fact::all(gone),
+            // The profile asks for the node's shards, so a node that is not listed does not count as empty.
+            System::IsShutOut if !self.is_drained(ordinal) => Fact::No,
             System::IsForgotten | System::IsShutOut => {
                 Fact::all(gone.map(|gone| gone.max(self.is_drained(ordinal).into())))
             }
