@@ -142,9 +142,13 @@ async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
     // A removed member could not start on its old claim.
     assert_eq!(cluster.claim_uids().await.len(), 3);
     cluster.env.set_load(500.0).await;
-    cluster.wait_pods(5).await;
-    let reader = cluster.writer();
-    eventually("every member lists the pods", TIMEOUT, || reader.agree(5)).await;
+    // An etcd member that starts from a large snapshot becomes ready only after the next write.
+    let client = cluster.writer();
+    tokio::select! {
+        never = client.write() => match never {},
+        () = cluster.wait_pods(5) => {}
+    }
+    eventually("every member lists the pods", TIMEOUT, || client.agree(5)).await;
 }
 
 #[tokio::test]
