@@ -34,6 +34,7 @@ fn fill(schema: &Value, pointer: &str, cases: &mut Vec<(String, Value)>) -> Valu
             cases.push((pointer.to_owned(), json!([])));
             json!([fill(&schema["items"], &format!("{pointer}/0"), cases)])
         }
+        "boolean" => json!(true),
         "integer" => json!(1),
         "string" if schema["format"] == "date-time" => json!("2026-01-01T00:00:00Z"),
         "string" => schema["enum"].get(0).cloned().unwrap_or(json!("x")),
