@@ -97,7 +97,9 @@ async fn write_label(client: &Client, guard: &ApiGuard, snapshot: &Snapshot) {
     if let Err(error) = guard.write("set a label", api.patch(name, &parameters, &patch)).await
         && !error.is_not_found()
     {
-        if !error.lacks_permission("patch") {
+        if error.lacks_permission("patch") {
+            tracing::info!("the operator may not set the label {NO_MEMBERS}, which only the scale-down guard needs");
+        } else {
             tracing::warn!(%namespace, %name, %error, "failed to set the label {NO_MEMBERS}");
         }
         tokio::time::sleep(LABEL_RETRY).await;

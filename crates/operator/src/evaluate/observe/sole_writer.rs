@@ -119,10 +119,15 @@ fn check_unmanaged(input: &Input<'_>, target: &TargetView, spec: &CompiledSpec) 
     let (reason, message) = if !spec.ignores_owner
         && let Some(owner) = &target.owner
     {
+        let remedy = if input.parsed().membership.is_some() {
+            // The CRD rejects `ownerCheck: Disabled` beside `membership`.
+            "that owner could remove members without a drain, so delete this autoscaler, and let the owner scale the cluster"
+        } else {
+            "if that owner sets only the initial count, set spec.ownerCheck: Disabled (for Flagger, see \
+             docs/guide/gitops.md); otherwise delete this autoscaler, and apply it again with the owner in scaleTargetRef"
+        };
         let message = format!(
-            "{kind} {name} is managed by {} {}, which has set its replicas: if that owner sets only the initial count, \
-             set spec.ownerCheck: Disabled (for Flagger, see docs/guide/gitops.md); otherwise delete this autoscaler, \
-             and apply it again with the owner in scaleTargetRef",
+            "{kind} {name} is managed by {} {}, which has set its replicas: {remedy}",
             owner.kind, owner.name
         );
         (reason::TARGET_MANAGED, message)

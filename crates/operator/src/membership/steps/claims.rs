@@ -1,15 +1,13 @@
 //! Reads the PersistentVolumeClaims (PVCs) of members, and deletes those of a member that has left (M16, M26).
 
-use std::time::Duration;
-
-use autoscaler_core::membership::{Fact, Operation, PROOF_LIFETIME, World};
+use autoscaler_core::membership::{Fact, Operation, World};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, PodSpec, Volume};
 use kube::api::{DeleteParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt};
 
-use super::live_target::{ApiError, LiveTarget, Reader};
+use super::live_target::{ApiError, LiveTarget, Reader, proof_expiry};
 use crate::api_server::guard::CallError;
 use crate::context::Context;
 
@@ -77,8 +75,7 @@ impl Claims {
         world: &World,
     ) -> Result<Vec<String>, CallError> {
         // No precondition can name another object, so the target is read again just before the requests.
-        let read_at = context.clock.boot();
-        let deadline = read_at.plus(Duration::try_from(PROOF_LIFETIME).unwrap_or_default());
+        let deadline = proof_expiry(context.clock.boot());
         let targets: Api<StatefulSet> = Api::namespaced(reader.client.clone(), reader.namespace);
         let target = reader.guard.read("read the target", targets.get(reader.name)).await?;
         if target.uid().as_ref() != Some(&world.target.uid)

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use autoscaler_api::profile::Workload;
 use autoscaler_core::Replicas;
-use autoscaler_core::membership::{Fact, Gate, GateTime, TargetState};
+use autoscaler_core::membership::{Fact, Gate, GateTime, PROOF_LIFETIME, TargetState};
 use autoscaler_member_client::{Cluster, Container, Credential, Pod, Tls};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1;
@@ -18,6 +19,7 @@ use kube::{Api, Client, ResourceExt};
 
 use crate::api_server::guard::{ApiGuard, CallError};
 use crate::api_server::rbac::MissingBinding;
+use crate::clock::BootTime;
 use crate::membership::state::newcomers::PodTimes;
 use crate::membership::state::pod_start::PodStart;
 use crate::workload::scale_target::rolls;
@@ -320,6 +322,11 @@ fn is_ready(node: &Node) -> bool {
 fn is_out_of_service(node: &Node) -> bool {
     let taints = node.spec.as_ref().and_then(|spec| spec.taints.as_ref());
     taints.into_iter().flatten().any(|taint| taint.key == OUT_OF_SERVICE)
+}
+
+/// Returns the time after which a read at `read_at` no longer justifies a removal (M2, M26).
+pub(super) fn proof_expiry(read_at: BootTime) -> BootTime {
+    read_at.plus(Duration::try_from(PROOF_LIFETIME).unwrap_or_default())
 }
 
 #[cfg(test)]

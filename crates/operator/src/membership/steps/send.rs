@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use autoscaler_core::Replicas;
-use autoscaler_core::membership::{Effect, Operation, PROOF_LIFETIME, Reply, Work};
+use autoscaler_core::membership::{Effect, Operation, Reply, Work};
 use autoscaler_member_client::{ActRequest, Acted};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Api;
@@ -15,7 +15,7 @@ use serde_json::Value;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument;
 
-use super::live_target::{LiveTarget, Reader};
+use super::live_target::{LiveTarget, Reader, proof_expiry};
 use super::member_check::{MemberCheck, reader};
 use crate::api_server::guard::CallError;
 use crate::clock::BootTime;
@@ -138,8 +138,7 @@ pub(super) async fn lower(
     } else {
         only_at_version(&check.live.resource_version, to)
     };
-    let deadline = check.at.plus(Duration::try_from(PROOF_LIFETIME).unwrap_or_default());
-    let written = write(context, check, patch, Some(deadline)).await;
+    let written = write(context, check, patch, Some(proof_expiry(check.at))).await;
     if matches!(written, ScaleWrite::Written(_)) {
         context.metrics.proof_to_patch(context.clock.boot().since(check.at));
     }
