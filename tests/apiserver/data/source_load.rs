@@ -282,7 +282,7 @@ async fn time_of_a_forecast_over_5000_series_with_the_default_limits_of_promethe
 #[tokio::test]
 #[ignore = "depends on real timeouts: make bench OF=source"]
 async fn time_of_a_neighbors_queries_beside_a_namespace_with_slow_ones() {
-    let plane = own_plane().await;
+    let plane = &own_plane().await;
     let busy = TestEnv::on(plane, "busy").await;
     let mut neighbor = TestEnv::on(plane, "neighbor").await;
     neighbor.proxy.inject_for("slow", Fault::Slow(Duration::from_secs(3)));

@@ -50,7 +50,7 @@ fn source(name: &str, url: &str) -> Value {
 #[tokio::test]
 #[ignore = "needs prom-label-proxy: make test-extended"]
 async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
-    let plane = own_plane().await;
+    let plane = &own_plane().await;
     let (mut shop, blog) = (
         TestEnv::on(plane, "tenant-shop").await,
         TestEnv::on(plane, "tenant-blog").await,
@@ -83,7 +83,6 @@ async fn r27_tenants_with_the_same_query_see_only_their_own_series() {
     shop.set_load(200.0).await;
     shop.wait_wanted("Deployment", "web", 2).await;
     assert_eq!(blog.status("web").await.decisions.len(), 1);
-    plane.kill();
 }
 
 #[tokio::test]

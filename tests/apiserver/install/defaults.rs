@@ -10,6 +10,7 @@ mod queries;
 mod targets;
 
 use std::fs;
+use std::sync::Arc;
 
 use acceptance::docs::marked;
 use autoscaler_api::{GROUP, KIND};
@@ -36,18 +37,18 @@ pub(crate) enum Installer {
 impl Installer {
     /// Starts a control plane, installs the operator with the manual's command, and waits until the policies on
     /// autoscalers are in force. The guard may take longer, because the API server must first discover the CRD.
-    async fn start(self) -> &'static ControlPlane {
+    async fn start(self) -> Arc<ControlPlane> {
         self.start_with(PlaneOptions::default()).await
     }
 
-    pub(crate) async fn start_with(self, options: PlaneOptions) -> &'static ControlPlane {
-        let plane = Box::leak(Box::new(ControlPlane::start(options).await.unwrap()));
+    pub(crate) async fn start_with(self, options: PlaneOptions) -> Arc<ControlPlane> {
+        let plane = Arc::new(ControlPlane::start(options).await.unwrap());
         let install = match self {
             Self::Manifests => marked("readme-install")[0].lines().next().unwrap().to_owned(),
             Self::Chart => marked("install-helm")[0].replace(" --wait", ""),
         };
-        run(plane, &install).await;
-        let env = self.env_on(plane, "probe").await;
+        run(&plane, &install).await;
+        let env = self.env_on(&plane, "probe").await;
         let user = User::with_rules(&env, "probe", &[]).await;
         user.wait_refused(&autoscaler(&env, "web", cpu()), targets::POLICY)
             .await;
@@ -59,12 +60,12 @@ impl Installer {
 
     /// Creates an environment on the control plane that the tests of this installation share.
     async fn env(self, name: &str) -> TestEnv {
-        static PLANES: [OnceCell<&ControlPlane>; 2] = [const { OnceCell::const_new() }; 2];
+        static PLANES: [OnceCell<Arc<ControlPlane>>; 2] = [const { OnceCell::const_new() }; 2];
         let plane = PLANES[self as usize].get_or_init(|| Box::pin(self.start())).await;
         self.env_on(plane, name).await
     }
 
-    pub(crate) async fn env_on(self, plane: &'static ControlPlane, name: &str) -> TestEnv {
+    pub(crate) async fn env_on(self, plane: &Arc<ControlPlane>, name: &str) -> TestEnv {
         // All control planes share one Prometheus, so their namespaces need different names.
         TestEnv::on(plane, &format!("{name}-{self:?}").to_lowercase()).await
     }
@@ -203,7 +204,7 @@ async fn administrator_needs_no_grant_for_the_readme_the_quick_start_or_an_examp
     let env = installer.env("examples").await;
     // Unlike the testkit's administrator, this one is not in system:masters, which bypasses RBAC.
     let bind = "kubectl create clusterrolebinding root --clusterrole=cluster-admin --user=root";
-    run(env.plane, bind).await;
+    run(&env.plane, bind).await;
     let root = User::with_role(&env, "root", "view").await;
     let mut files = vec![marked("readme-autoscaler").remove(0), marked("quickstart-up").remove(0)];
     for example in fs::read_dir(repository().join("examples")).unwrap() {
@@ -237,7 +238,7 @@ async fn definitions_and_namespace_are_annotated_against_pruning(#[case] install
     }
     for object in objects {
         let get = format!("kubectl get {object} -o jsonpath='{{.metadata.annotations}}'");
-        let annotations: Value = serde_json::from_str(&run(env.plane, &get).await).unwrap();
+        let annotations: Value = serde_json::from_str(&run(&env.plane, &get).await).unwrap();
         assert_eq!(annotations["kustomize.toolkit.fluxcd.io/prune"], "disabled", "{object}");
         for option in ["Delete=false", "Prune=false"] {
             assert_contains(annotations["argocd.argoproj.io/sync-options"].as_str().unwrap(), option);

@@ -38,7 +38,7 @@ struct Expectation<'a> {
 
 /// Checks an example with the plain scrape configuration, with its `ServiceMonitor`, and with the operator.
 async fn check_example(mut example: Example, mut exported: Exported, expectation: Expectation<'_>) {
-    let discovery = Discovery::new(example.env.plane, expectation.namespaces).await;
+    let discovery = Discovery::new(&example.env.plane, expectation.namespaces).await;
     let prometheus = by_configuration(&example, &exported, &discovery).await;
     for (query, expected) in expectation.results {
         assert_result(&example, &prometheus, query, *expected, &expectation.own).await;

@@ -57,7 +57,7 @@ fn every_config_directory_is_tested() {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn every_kustomization_is_accepted_under_restricted_pod_security() {
-    let plane = own_plane().await;
+    let plane = &own_plane().await;
     let namespace = directory("default").join("namespace.yaml");
     plane.apply_file(&namespace).await.unwrap();
     install_monitoring_crds(plane).await;

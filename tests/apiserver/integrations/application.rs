@@ -26,8 +26,8 @@ pub(super) async fn with_each_source(name: &str, is_server_side: bool, test: imp
     // All control planes share one Prometheus, so their namespaces need different names.
     let name = format!("{name}-{}", if is_server_side { "server" } else { "client" });
     let manifests = on_own_plane(&name).await;
-    let _argo_cd = start_argo_cd(manifests.plane).await;
-    let chart = TestEnv::on(manifests.plane, &format!("{name}-chart")).await;
+    let _argo_cd = start_argo_cd(&manifests.plane).await;
+    let chart = TestEnv::on(&manifests.plane, &format!("{name}-chart")).await;
     join_all([test(manifests, Source::Manifests), test(chart, Source::Chart)]).await;
 }
 

@@ -178,12 +178,12 @@ async fn r22_workload_scales_up_against_self_heal_and_keeps_its_pods_through_the
 #[ignore = "needs its own network: make test-integrations"]
 async fn r22_members_with_ignored_replicas_scale_once_a_user_has_added_a_replica() {
     let env = on_own_plane("ignore-members").await;
-    let _argo_cd = start_argo_cd(env.plane).await;
+    let _argo_cd = start_argo_cd(&env.plane).await;
     env.give_rights_to_members().await;
     // The profile's gate needs this series.
     env.exporter.set(r#"vernemq_netsplit_detected{pod="web-0"}"#, 0.0);
     env.set_load(100.0).await;
-    let kubelet = Kubelet::start(env.plane, &env.namespace).await.unwrap();
+    let kubelet = Kubelet::start(&env.plane, &env.namespace).await.unwrap();
     let mut options = SetOptions::new("web", &env.namespace, kubelet.node(), 2);
     // With server-side apply, Argo CD takes the defaults of a claim template for a difference.
     options.has_claims = false;
@@ -246,7 +246,7 @@ async fn r22_one_commit_replaces_an_hpa_or_renames_an_autoscaler_with_prune_last
     #[values(false, true)] is_server_side: bool,
 ) {
     let env = on_own_plane(if is_server_side { "prune-server" } else { "prune-client" }).await;
-    let _argo_cd = start_argo_cd(env.plane).await;
+    let _argo_cd = start_argo_cd(&env.plane).await;
     env.set_load(500.0).await;
     let web = env
         .workload_manifest("Deployment", "web", 1)

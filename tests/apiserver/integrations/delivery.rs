@@ -70,8 +70,8 @@ async fn release_with_flagger(env: &TestEnv, has_autoscaler_ref: bool) -> String
 #[ignore = "needs its own network: make test-integrations"]
 async fn r22_flaggers_primary_follows_its_load_through_a_promotion() {
     let recipe = on_own_plane("flagger").await;
-    let plain = TestEnv::on(recipe.plane, "flagger-plain").await;
-    let _flagger = flagger(recipe.plane, &recipe.prometheus.url()).await.unwrap();
+    let plain = TestEnv::on(&recipe.plane, "flagger-plain").await;
+    let _flagger = flagger(&recipe.plane, &recipe.prometheus.url()).await.unwrap();
     let counts = tokio::join!(release_with_flagger(&recipe, true), release_with_flagger(&plain, false));
     assert_eq!(counts.0, "2 6 9 3");
     // Without the HPA, the promotion copies the canary's count, and the operator corrects it.
@@ -101,7 +101,7 @@ async fn wait_split(env: &TestEnv, expected: &str) {
 #[ignore = "needs its own network: make test-integrations"]
 async fn argo_rollout_follows_its_load_through_a_canary_release() {
     let env = on_own_plane("argo").await;
-    let _argo = argo_rollouts(env.plane).await.unwrap();
+    let _argo = argo_rollouts(&env.plane).await.unwrap();
     brokers::grant(&env, &[ROLLOUT_RULE]).await;
     let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 1)).unwrap();
     let spec = json!({"replicas": null, "strategy": {"canary": {"steps": [{"setWeight": 25}, {"pause": {}}]}}});
@@ -150,7 +150,7 @@ struct TenPods {
 
 impl TenPods {
     async fn start(beside: &TestEnv, name: &str, strategy: Value) -> Self {
-        let env = TestEnv::on(beside.plane, name).await;
+        let env = TestEnv::on(&beside.plane, name).await;
         brokers::grant(&env, &[ROLLOUT_RULE]).await;
         let mut rollout: Value = serde_saphyr::from_str(&env.workload_manifest("Deployment", "web", 10)).unwrap();
         env.typed("create service clusterip web --tcp=80", "").await.unwrap();
@@ -211,7 +211,7 @@ async fn wait_ready_replicas(env: &TestEnv, expected: &str) {
 #[ignore = "needs its own network: make test-integrations"]
 async fn r2_outage_does_not_shrink_an_argo_rollout_and_one_crashed_pod_does_not_hold_it() {
     let env = on_own_plane("argo-outage").await;
-    let _argo = argo_rollouts(env.plane).await.unwrap();
+    let _argo = argo_rollouts(&env.plane).await.unwrap();
     // Argo Rollouts omits `readyReplicas` when it is 0.
     for (name, unready, reported) in [("most", 8, "2"), ("all", 10, "")] {
         let web = TenPods::start(&env, name, json!({"canary": {}})).await;
@@ -242,7 +242,7 @@ async fn r2_outage_does_not_shrink_an_argo_rollout_and_one_crashed_pod_does_not_
 #[ignore = "needs its own network: make test-integrations"]
 async fn r2_pods_of_a_blue_green_preview_do_not_hide_failed_scrapes() {
     let env = on_own_plane("argo-preview").await;
-    let _argo = argo_rollouts(env.plane).await.unwrap();
+    let _argo = argo_rollouts(&env.plane).await.unwrap();
     let strategy = json!({"blueGreen": {"activeService": "web", "autoPromotionEnabled": false}});
     let web = TenPods::start(&env, "preview", strategy).await;
     let release = r#"[{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": "next"}]"#;

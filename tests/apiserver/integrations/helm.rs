@@ -236,7 +236,7 @@ async fn upgrade_after_the_switch_from_kubectl_succeeds_with_force_conflicts() {
 #[ignore = "needs its own network: make test-integrations"]
 async fn chart_exports_the_results_of_queries_only_with_monitoring_enabled() {
     let env = before_installation("chart-export").await;
-    install_monitoring_crds(env.plane).await;
+    install_monitoring_crds(&env.plane).await;
     let installed = async |flags: &str| -> Vec<Value> {
         let script = format!(
             "helm upgrade --install metric-autoscaler config/chart -n operator --create-namespace {flags} \

@@ -68,7 +68,7 @@ async fn scaled_by_keda(env: &TestEnv, command: &str, name: &str, fields: &Value
 
 async fn start() -> (TestEnv, Keda, Redis) {
     let env = on_own_plane("keda").await;
-    let keda = Keda::start(env.plane, &env.plane.kubeconfig_path()).await.unwrap();
+    let keda = Keda::start(&env.plane, &env.plane.kubeconfig_path()).await.unwrap();
     let redis = Redis::start(&env).await;
     (env, keda, redis)
 }

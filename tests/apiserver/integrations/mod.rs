@@ -12,19 +12,15 @@ mod pruning;
 mod self_heal_numbers;
 
 use autoscaler_core::ChangeCause;
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use autoscaler_testkit::plane::PlaneOptions;
 
-use crate::shared::install;
+use crate::shared::own_plane_with;
 use crate::test_env::TestEnv;
 
 /// Creates an environment on a control plane that no other test uses. Its HPA controller decides every two seconds.
 async fn on_own_plane(name: &str) -> TestEnv {
-    let options = PlaneOptions::default()
-        .with_ready_pods()
-        .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=2s");
-    let plane = Box::leak(Box::new(ControlPlane::start(options).await.unwrap()));
-    install(plane).await;
-    TestEnv::on(plane, name).await
+    let options = PlaneOptions::default().with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=2s");
+    TestEnv::on(&own_plane_with(options).await, name).await
 }
 
 /// Waits until the status has `replicas`. Then prints and returns every replica count since the autoscaler became

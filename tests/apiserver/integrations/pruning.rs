@@ -21,7 +21,7 @@ async fn autoscalers_and_secrets_outlast_the_pruning_and_the_deletion_of_the_ins
     #[values(Source::Manifests, Source::Chart)] source: Source,
 ) {
     let env = before_installation(&format!("pruning-{source:?}").to_lowercase()).await;
-    let _argo_cd = start_argo_cd(env.plane).await;
+    let _argo_cd = start_argo_cd(&env.plane).await;
     let everything = r#"{"spec": {"clusterResourceWhitelist": [{"group": "*", "kind": "*"}]}}"#;
     env.shell(&format!(
         "kubectl -n {NAMESPACE} patch appproject default --type=merge -p '{everything}'"

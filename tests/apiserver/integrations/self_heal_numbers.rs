@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use autoscaler_testkit::metrics_api::{Answer, MetricRequest, MetricsApi, PodUsage, Subject};
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use autoscaler_testkit::plane::ControlPlane;
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
@@ -14,7 +14,7 @@ use kube::api::{Api, ListParams};
 use serde_json::{Value, json};
 
 use super::application::{Application, Source, start_argo_cd};
-use crate::shared::install;
+use crate::shared::own_plane;
 use crate::test_env::TestEnv;
 
 const SECONDS: u32 = 900;
@@ -50,7 +50,7 @@ async fn ready_pods(env: &TestEnv) -> Vec<String> {
 }
 
 /// Returns the overloaded seconds and the writes to the scale, for an autoscaler of this kind.
-async fn measure(plane: &'static ControlPlane, pods: &ReadyPods, kind: &str, metric: &Value) -> (u32, usize) {
+async fn measure(plane: &Arc<ControlPlane>, pods: &ReadyPods, kind: &str, metric: &Value) -> (u32, usize) {
     let application = Application::create(TestEnv::on(plane, "heal").await, Source::Manifests, 2, &json!({})).await;
     let env = &application.env;
     let (_operator, api_version) = match kind {
@@ -81,9 +81,7 @@ async fn measure(plane: &'static ControlPlane, pods: &ReadyPods, kind: &str, met
 #[tokio::test]
 #[ignore = "a measurement: make bench OF=self-heal"]
 async fn r22_overloaded_time_under_self_heal_is_close_to_that_of_the_hpa() {
-    let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
-    let plane = &*Box::leak(Box::new(plane.unwrap()));
-    install(plane).await;
+    let plane = &own_plane().await;
     let pods = ReadyPods::default();
     let served = pods.clone();
     let _metrics = MetricsApi::start(plane, move |asked| answer(&served, asked))

@@ -49,7 +49,7 @@ impl MemberCluster {
 
     /// Waits for five members and then scales down to three while a client writes. Asserts that no write is lost.
     pub(super) async fn assert_scale_cycle(&self) -> Vec<Revision> {
-        let revisions = Revisions::watch(self.env.plane, &self.env.namespace, "broker")
+        let revisions = Revisions::watch(&self.env.plane, &self.env.namespace, "broker")
             .await
             .unwrap();
         let (reader, writer) = (self.writer(), self.writer());

@@ -88,7 +88,7 @@ impl MemberCluster {
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
-        let kubelet = Kubelet::start(env.plane, &env.namespace).await.unwrap();
+        let kubelet = Kubelet::start(&env.plane, &env.namespace).await.unwrap();
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
         let set = set(&options, &kubelet.directory().join("files"));

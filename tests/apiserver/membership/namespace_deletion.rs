@@ -14,7 +14,7 @@ use crate::install::defaults::{Installer, run};
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn m13_namespace_is_deleted_during_a_leave_with_no_option_set(#[case] installer: Installer) {
-    let plane = installer.start_with(PlaneOptions::default().with_ready_pods()).await;
+    let plane = &installer.start_with(PlaneOptions::default().with_ready_pods()).await;
     if installer == Installer::Chart {
         let upgrade = "helm upgrade metric-autoscaler config/chart -n metric-autoscaler --reuse-values";
         run(plane, upgrade).await;
@@ -43,5 +43,4 @@ async fn m13_namespace_is_deleted_during_a_leave_with_no_option_set(#[case] inst
         .await;
     leave.release();
     env.shell("kubectl wait --for=delete namespace/$NS --timeout=5m").await;
-    plane.kill();
 }

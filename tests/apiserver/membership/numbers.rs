@@ -45,7 +45,7 @@ pub(super) struct Record {
 
 impl Record {
     pub(super) async fn start(cluster: &MemberCluster) -> Self {
-        let (plane, namespace) = (cluster.env.plane, &cluster.env.namespace);
+        let (plane, namespace) = (&cluster.env.plane, &cluster.env.namespace);
         Self {
             revisions: Revisions::watch(plane, namespace, "broker").await.unwrap(),
             ends: PodEnds::watch(plane, namespace).await.unwrap(),

@@ -83,7 +83,7 @@ async fn real_rabbitmq_scales_down_and_up_without_losing_sessions_or_messages() 
     contents.fill(5).await;
     let queues = contents.spread("drained", 5).await;
     let _operator = cluster.operator_with_credential("rabbitmq-sidecar", CREDENTIAL).await;
-    let revisions = Revisions::watch(cluster.env.plane, &cluster.env.namespace, "broker")
+    let revisions = Revisions::watch(&cluster.env.plane, &cluster.env.namespace, "broker")
         .await
         .unwrap();
     cluster.autoscale_by("rabbitmq", 300.0).await;

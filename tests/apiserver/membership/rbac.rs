@@ -87,7 +87,7 @@ async fn m13_status_gives_the_command_that_ends_the_deletion_of_a_namespace() {
     let env = &cluster.env;
     env.rights_are_missing();
     // The operator's account and its Lease are in another namespace, as in an installation.
-    let mut home = TestEnv::on(env.plane, "member-stuck-home").await;
+    let mut home = TestEnv::on(&env.plane, "member-stuck-home").await;
     home.watches_profiles = true;
     home.source.clone_from(&env.source);
     home.rights_are_missing();

@@ -190,7 +190,7 @@ async fn kafka_node_pool_changes_by_one_broker_and_then_waits() {
     let (past, step) = (Duration::from_mins(15), Duration::from_secs(5));
     let options = PrometheusOptions::default().with_history(format!("{BYTES}{{namespace=\"shop\"}}"), past, step, rate);
     let env = TestEnv::with_prometheus("recipe-strimzi", options).await;
-    brokers::install_as(env.plane, "KafkaNodePool").await;
+    brokers::install_as(&env.plane, "KafkaNodePool").await;
     let rule = "{apiGroups: [kafka.strimzi.io], resources: [kafkanodepools, kafkanodepools/scale], verbs: [get, list, watch, patch]}";
     brokers::grant(&env, &[rule]).await;
     let metadata = json!({"name": "brokers", "namespace": env.namespace});

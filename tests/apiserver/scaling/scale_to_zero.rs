@@ -73,7 +73,7 @@ async fn r25_target_still_wakes_if_the_operator_crashed_while_scaling_it_to_zero
     let mut held = log.hold(Side::After, |call| {
         call.method == "PATCH" && call.path.contains("/scale")
     });
-    let api = RecordedApi::start(env.plane, log);
+    let api = RecordedApi::start(&env.plane, log);
     let first = env.start_operator_via(api.address(), "first", &[]).await;
     held.reached(DEADLINE).await.unwrap();
     env.crash(first).await;

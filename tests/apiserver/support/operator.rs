@@ -67,9 +67,11 @@ impl TestEnv {
         self.spawn_operator(name, &kubeconfig, flags)
     }
 
-    /// Starts an operator with the given kubeconfig. Does not wait for it.
+    /// Starts an operator with the given kubeconfig. Does not wait for it. If it exits by itself, the test fails.
     pub(crate) fn spawn_operator(&self, name: &str, kubeconfig: &Path, flags: &[&str]) -> Operator {
-        Operator::spawn(self.operator_spec(name, kubeconfig, flags)).unwrap()
+        let operator = Operator::spawn(self.operator_spec(name, kubeconfig, flags)).unwrap();
+        operator.process.require();
+        operator
     }
 
     /// Returns the command line and the environment of an operator.

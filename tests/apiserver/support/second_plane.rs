@@ -4,13 +4,13 @@
 mod authorizer;
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use autoscaler_testkit::metrics_api::{Answer, MetricRequest, MetricsApi};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use tokio::sync::{OnceCell, RwLock, RwLockWriteGuard};
 
-use crate::shared::install;
+use crate::shared::own_plane_with;
 use crate::test_env::TestEnv;
 pub(crate) use authorizer::Authorizer;
 
@@ -25,7 +25,7 @@ static CRD: RwLock<()> = RwLock::const_new(());
 
 /// A control plane, and the servers that its API server calls.
 pub(crate) struct SecondPlane {
-    pub(crate) plane: ControlPlane,
+    pub(crate) plane: Arc<ControlPlane>,
     pub(crate) authorizer: Authorizer,
     pub(crate) metrics: MetricsApi,
 }
@@ -40,7 +40,6 @@ impl SecondPlane {
     /// Starts an instance. Its HPA controller has no default stabilization window, and can scale to zero.
     pub(crate) async fn start() -> Self {
         let mut options = PlaneOptions::default()
-            .with_ready_pods()
             .with_api_server_arg("--feature-gates=HPAScaleToZero=true")
             .with_controller_manager_arg("--feature-gates=HPAScaleToZero=true")
             .with_controller_manager_arg("--horizontal-pod-autoscaler-downscale-stabilization=0s");
@@ -48,8 +47,7 @@ impl SecondPlane {
         for argument in authorizer.arguments() {
             options = options.with_api_server_arg(argument);
         }
-        let plane = ControlPlane::start(options).await.unwrap();
-        install(&plane).await;
+        let plane = own_plane_with(options).await;
         let answer = |asked: &MetricRequest| {
             let sources = SOURCES.lock().unwrap();
             sources
@@ -65,7 +63,7 @@ impl SecondPlane {
     }
 
     /// Returns the second control plane for exclusive use. The caller may replace the CRD, and must restore it.
-    pub(crate) async fn exclusive() -> (&'static ControlPlane, RwLockWriteGuard<'static, ()>) {
+    pub(crate) async fn exclusive() -> (&'static Arc<ControlPlane>, RwLockWriteGuard<'static, ()>) {
         (&Self::shared().await.plane, CRD.write().await)
     }
 }

@@ -1,6 +1,7 @@
 //! The control plane that the tests share, and the paths of files in the repository.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 pub(crate) use acceptance::repository;
 use autoscaler_api::Autoscaler;
@@ -13,14 +14,11 @@ use tokio::sync::OnceCell;
 use crate::targets::writers::install_keda;
 
 /// Returns the shared control plane, and starts it on first use. Each test creates its own namespace and client.
-pub(crate) async fn plane() -> &'static ControlPlane {
-    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
+pub(crate) async fn plane() -> &'static Arc<ControlPlane> {
+    static PLANE: OnceCell<Arc<ControlPlane>> = OnceCell::const_new();
     PLANE
         .get_or_init(|| async {
-            let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods())
-                .await
-                .unwrap();
-            install(&plane).await;
+            let plane = own_plane().await;
             // Operators and the plugin act on this CRD, so it must not appear in the middle of another test.
             install_keda(&plane).await;
             plane
@@ -28,12 +26,17 @@ pub(crate) async fn plane() -> &'static ControlPlane {
         .await
 }
 
-/// Starts a control plane for one test, which may install objects that affect the whole cluster.
-pub(crate) async fn own_plane() -> &'static ControlPlane {
-    let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
-    let plane = Box::leak(Box::new(plane.unwrap()));
-    install(plane).await;
-    plane
+/// Starts a control plane for one test, which may install objects that affect the whole cluster. It stops with the last
+/// environment on it.
+pub(crate) async fn own_plane() -> Arc<ControlPlane> {
+    own_plane_with(PlaneOptions::default()).await
+}
+
+/// Starts a control plane like [`own_plane`], with further options.
+pub(crate) async fn own_plane_with(options: PlaneOptions) -> Arc<ControlPlane> {
+    let plane = Box::pin(ControlPlane::start(options.with_ready_pods())).await.unwrap();
+    install(&plane).await;
+    Arc::new(plane)
 }
 
 /// Applies the released cluster-scoped objects, which are the CRDs and the operator's roles.

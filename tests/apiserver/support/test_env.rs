@@ -31,7 +31,7 @@ pub(crate) const LOAD: &str = "load";
 
 /// One test's namespace and servers, with helpers to create objects and wait for their state.
 pub(crate) struct TestEnv {
-    pub(crate) plane: &'static ControlPlane,
+    pub(crate) plane: Arc<ControlPlane>,
     pub(crate) namespace: String,
     pub(crate) client: kube::Client,
     pub(crate) exporter: Arc<Exporter>,
@@ -79,7 +79,7 @@ impl TestEnv {
     }
 
     /// Creates an environment on the given control plane instead of the shared one.
-    pub(crate) async fn on(plane: &'static ControlPlane, name: &str) -> Self {
+    pub(crate) async fn on(plane: &Arc<ControlPlane>, name: &str) -> Self {
         Self::over(plane, name, prometheus().await).await
     }
 
@@ -91,7 +91,7 @@ impl TestEnv {
         Self::over(plane, name, own).await
     }
 
-    async fn over(plane: &'static ControlPlane, name: &str, prometheus: Arc<Prometheus>) -> Self {
+    async fn over(plane: &Arc<ControlPlane>, name: &str, prometheus: Arc<Prometheus>) -> Self {
         let namespace = plane.namespace(name).await.unwrap();
         let exporter = Arc::new(Exporter::start());
         prometheus
@@ -107,7 +107,7 @@ impl TestEnv {
             has_the_cluster: false,
             watches_profiles: false,
             proxy,
-            plane,
+            plane: plane.clone(),
             namespace,
             exporter,
             prometheus,
@@ -125,7 +125,7 @@ impl TestEnv {
     /// them.
     pub(crate) fn for_another_test(&self) -> Self {
         Self {
-            plane: self.plane,
+            plane: self.plane.clone(),
             namespace: self.namespace.clone(),
             client: self.plane.client_as_admin(),
             exporter: self.exporter.clone(),

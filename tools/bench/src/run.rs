@@ -35,7 +35,7 @@ pub(crate) enum Workload {
     Asleep,
     /// Like `Ready`, with a forecast for each autoscaler.
     Forecast,
-    /// Deployments with pods on a kwok node, which are scaled on CPU.
+    /// Deployments with pods on the fake node, which are scaled on CPU.
     Cpu,
 }
 

@@ -32,8 +32,6 @@ pub enum Program {
     KubeScheduler,
     /// The Kubernetes command-line client.
     Kubectl,
-    /// A kubelet simulator that marks pods on the fake node Ready.
-    Kwok,
     /// The monitoring server.
     Prometheus,
     /// The Prometheus CLI, which checks rules and backfills past samples.
@@ -91,9 +89,8 @@ impl Default for Versions {
 }
 
 impl Program {
-    /// The programs of the local control plane. kwok has no package, so it comes last, and a failure to get one
-    /// of the others is reported early.
-    pub const PLANE: [Self; 8] = [
+    /// The programs of the local control plane.
+    pub const PLANE: [Self; 7] = [
         Self::KubeApiserver,
         Self::KubeControllerManager,
         Self::KubeScheduler,
@@ -101,7 +98,6 @@ impl Program {
         Self::Prometheus,
         Self::Promtool,
         Self::Etcd,
-        Self::Kwok,
     ];
 
     /// The programs that the demo runs.
@@ -139,7 +135,6 @@ impl Program {
             Self::KubeControllerManager => "kube-controller-manager",
             Self::KubeScheduler => "kube-scheduler",
             Self::Kubectl => "kubectl",
-            Self::Kwok => "kwok",
             Self::Prometheus => "prometheus",
             Self::Promtool => "promtool",
             Self::PromLabelProxy => "prom-label-proxy",
@@ -187,8 +182,6 @@ impl Program {
             // The API server's streaming lists need watch progress requests, which etcd 3.4 lacks.
             (Self::Etcd, Versions::Tested) => Wanted::from(3, 5),
             (Self::Etcd, Versions::Supported) => Wanted::from(3, 4),
-            // The kwok Stage manifests use `steps`.
-            (Self::Kwok, _) => Wanted::from(0, 7),
             // Tests rely on the PromQL of 3.x: left-open ranges, and `infos` in addition to `warnings`.
             (Self::Prometheus | Self::Promtool, Versions::Tested) => Wanted::from(3, 0),
             (Self::Prometheus | Self::Promtool, Versions::Supported) => Wanted::from(2, 42),

@@ -89,10 +89,6 @@ enter github.com/etcd-io/etcd/releases/download/v3.6.8
 archive etcd-v3.6.8-linux-$arch 3.6.8 etcd >SHA256SUMS
 enter github.com/prometheus/prometheus/releases/download/v3.13.5
 archive prometheus-3.13.5.linux-$arch 3.13.5 prometheus promtool >sha256sums.txt
-enter github.com/kubernetes-sigs/kwok/releases/download/v0.8.0
-program kwok-linux-$arch v0.8.0; digest=$(sha256sum kwok-linux-$arch | head -c 64)
-enter api.github.com/repos/kubernetes-sigs/kwok/releases/tags
-printf '{"assets": [{"digest": "sha256:%s"}]}' "$digest" >v0.8.0
 "#;
 
 /// An HTTP server with the [`RELEASES`].
@@ -212,7 +208,7 @@ fn releases_are_downloaded_once_and_the_cache_is_preferred_to_every_source() {
 
 #[test]
 fn download_with_a_wrong_checksum_is_rejected_and_tried_again_by_the_next_run() {
-    for file in ["kubectl", "etcd-*.tar.gz", "kwok-linux-*"] {
+    for file in ["kubectl", "etcd-*.tar.gz"] {
         let machine = Machine::new().with_curl();
         let files = machine.mirror.files.path();
         shell(files, &format!("echo >>$(find . -name '{file}')"));

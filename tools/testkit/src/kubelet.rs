@@ -8,6 +8,7 @@
 //! `testkit.metricautoscaler.dev/node`. `pod_command.rs` describes how the pod spec is interpreted. There is no
 //! isolation, and there are no init containers, startup probes or images.
 
+pub(crate) mod fake_node;
 pub mod sets;
 
 mod pod_command;

@@ -1,6 +1,7 @@
 //! Starts the operator's process, and reads its probes and metrics.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use crate::process::{Process, ProcessError, ProcessSpec};
 use crate::wait::{DEADLINE, eventually};
@@ -10,7 +11,7 @@ use crate::{http, ports};
 #[derive(Debug)]
 pub struct Operator {
     /// The operator's process.
-    pub process: Process,
+    pub process: Arc<Process>,
     /// The address of the operator's metrics and probe endpoints.
     pub address: SocketAddr,
 }
@@ -19,7 +20,7 @@ impl Operator {
     /// Starts the operator on a free port without waiting for it.
     pub fn spawn(spec: ProcessSpec) -> Result<Self, ProcessError> {
         let address = ports::free_address();
-        let process = Process::spawn(&spec.arg(format!("--listen-address={address}")))?;
+        let process = Arc::new(Process::spawn(&spec.arg(format!("--listen-address={address}")))?);
         Ok(Self { process, address })
     }
 

@@ -1,7 +1,7 @@
 //! A real Kubernetes control plane that runs as child processes on loopback.
 //!
-//! It consists of etcd, kube-apiserver and kube-controller-manager. Optionally kube-scheduler and kwok make pods Ready
-//! on a fake node. All tests of one binary should share a control plane, each in its own namespace.
+//! It consists of etcd, kube-apiserver and kube-controller-manager. Optionally kube-scheduler binds pods to a fake node,
+//! where they become Ready. All tests of one binary should share a control plane, each in its own namespace.
 
 mod access;
 mod commands;
@@ -19,20 +19,16 @@ use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
 use kube::api::{Api, ObjectMeta, PostParams};
 use kube::{Client, Config};
 pub use kubectl::Output;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::binaries::{BinaryError, Program, Versions};
 use crate::certificates::{CertificateError, Certificates};
+use crate::kubelet::fake_node;
 use crate::ports::free_address;
 use crate::process::ProcessError;
 use crate::scratch::Scratch;
 use access::{Access, User};
 use commands::Commands;
-
-/// The number of start attempts. Another process can take a port between the check that it is free and the child's
-/// bind.
-const ATTEMPTS: usize = 3;
-
-const CLUSTER: &str = include_str!("plane/manifests/cluster.yaml");
 
 /// An error while starting or using the control plane.
 #[derive(Debug, thiserror::Error)]
@@ -70,19 +66,13 @@ pub enum PlaneError {
     },
 }
 
-impl PlaneError {
-    fn is_port_taken(&self) -> bool {
-        matches!(self, Self::Process(error) if error.is_port_taken())
-    }
-}
-
 /// The way in which a control plane runs pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Pods {
     /// There is no scheduler, so pods stay Pending.
     #[default]
     Pending,
-    /// kube-scheduler binds pods to a fake node, and kwok marks them Ready.
+    /// kube-scheduler binds pods to the node of `kubelet/fake_node.rs`.
     Fake,
     /// kube-scheduler binds pods to the kubelets that the caller starts.
     Real,
@@ -105,7 +95,7 @@ impl PlaneOptions {
         self
     }
 
-    /// Adds kube-scheduler, kwok and a fake node, so that pods become Ready and claims are bound. By default pods stay
+    /// Adds kube-scheduler and a fake node, so that pods become Ready and claims are bound. By default pods stay
     /// Pending.
     #[must_use]
     pub fn with_ready_pods(mut self) -> Self {
@@ -163,8 +153,7 @@ pub struct ControlPlane {
     pub controller_manager: Component,
     /// The kube-scheduler process, unless pods stay Pending.
     pub scheduler: Option<Component>,
-    /// The kwok process, if started by [`PlaneOptions::with_ready_pods`].
-    pub kwok: Option<Component>,
+    _fake_node: Option<AbortOnDropHandle<()>>,
     access: Access,
     kubectl: PathBuf,
     namespaces: AtomicU32,
@@ -174,16 +163,6 @@ pub struct ControlPlane {
 impl ControlPlane {
     /// Starts a control plane, and waits until the API server passes `/readyz` and the controllers pass `/healthz`.
     pub async fn start(options: PlaneOptions) -> Result<Self, PlaneError> {
-        let mut attempt = 1;
-        loop {
-            match Self::try_start(&options).await {
-                Err(error) if error.is_port_taken() && attempt < ATTEMPTS => attempt += 1,
-                outcome => return outcome,
-            }
-        }
-    }
-
-    async fn try_start(options: &PlaneOptions) -> Result<Self, PlaneError> {
         use Program::{Etcd, KubeApiserver, KubeControllerManager, Kubectl};
         let programs = options
             .versions
@@ -203,12 +182,7 @@ impl ControlPlane {
         let (spec, probe) = commands.etcd(etcd, etcd_address, free_address());
         let etcd = Component::spawn(spec, probe)?;
         etcd.wait_ready().await?;
-        let (mut spec, probe) = commands.api_server(api_server, etcd_address)?;
-        // The API server would turn kwok's watches into streaming lists, which fail on etcd 3.4. Each pod would then
-        // wait for kwok's next list.
-        if options.pods == Pods::Fake && options.versions == Versions::Supported {
-            spec = spec.arg("--feature-gates=WatchList=false");
-        }
+        let (spec, probe) = commands.api_server(api_server, etcd_address)?;
         let api_server = Component::spawn(spec.args(&options.api_server), probe)?;
         api_server.wait_ready().await?;
         let (spec, probe) = commands.controller_manager(controller_manager, free_address());
@@ -217,10 +191,8 @@ impl ControlPlane {
             Pods::Pending => None,
             Pods::Fake | Pods::Real => Some(spawn_scheduler(&commands, options.versions)?),
         };
-        let kwok = match options.pods {
-            Pods::Fake => Some(spawn_kwok(&commands, options.versions)?),
-            Pods::Pending | Pods::Real => None,
-        };
+        let connect = || Access::client(access.config(access.token(User::Kubelet), access.server()));
+        let fake_node = (options.pods == Pods::Fake).then(|| fake_node::start(connect));
 
         let namespaces = AtomicU32::new(0);
         let plane = Self {
@@ -228,44 +200,19 @@ impl ControlPlane {
             api_server,
             controller_manager,
             scheduler,
-            kwok,
+            _fake_node: fake_node,
             access,
             kubectl,
             namespaces,
             scratch,
         };
-        plane.settle().await?;
+        if options.pods == Pods::Fake {
+            plane.apply(fake_node::OBJECTS).await?;
+        }
+        for component in [&plane.controller_manager].into_iter().chain(&plane.scheduler) {
+            component.wait_ready().await?;
+        }
         Ok(plane)
-    }
-
-    /// Waits for the controller manager, the scheduler and kwok, and meanwhile creates the fake node.
-    async fn settle(&self) -> Result<(), PlaneError> {
-        let ready = async |component: Option<&Component>| match component {
-            Some(component) => component.wait_ready().await.map_err(PlaneError::from),
-            None => Ok(()),
-        };
-        futures::try_join!(
-            ready(Some(&self.controller_manager)),
-            ready(self.scheduler.as_ref()),
-            ready(self.kwok.as_ref()),
-            self.create_fake_node(),
-        )?;
-        Ok(())
-    }
-
-    async fn create_fake_node(&self) -> Result<(), PlaneError> {
-        if self.kwok.is_some() {
-            self.apply(CLUSTER).await?;
-        }
-        Ok(())
-    }
-
-    /// Kills all processes of a control plane that cannot be dropped, so that they do not slow down later tests.
-    pub fn kill(&self) {
-        let always = [&self.controller_manager, &self.api_server, &self.etcd];
-        for component in always.into_iter().chain(&self.scheduler).chain(&self.kwok) {
-            component.kill();
-        }
     }
 
     /// Returns a cluster-admin client. Each call creates a new one, because its connections belong to the caller's
@@ -399,12 +346,5 @@ impl ControlPlane {
 fn spawn_scheduler(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
     let scheduler = versions.locate(Program::KubeScheduler)?;
     let (spec, probe) = commands.scheduler(scheduler, free_address());
-    Ok(Component::spawn(spec, probe)?)
-}
-
-/// Starts kwok, which marks pods Ready on the fake node.
-fn spawn_kwok(commands: &Commands<'_>, versions: Versions) -> Result<Component, PlaneError> {
-    let kwok = versions.locate(Program::Kwok)?;
-    let (spec, probe) = commands.kwok(kwok, free_address())?;
     Ok(Component::spawn(spec, probe)?)
 }

@@ -3,19 +3,21 @@
 //! The ports are below the `NodePort` range (30000) and Linux's ephemeral range (32768, `ip_local_port_range`). An
 //! outgoing connection therefore cannot take a server's port while that server restarts.
 
-use std::hash::{BuildHasher, RandomState};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 const FIRST: u16 = 15_000;
 const COUNT: u16 = 15_000;
+/// The number of ports that a process reserves at once.
+const BLOCK: u16 = 100;
 
-/// The counter for the next port. It starts at a random value, so that concurrent processes rarely try the same ports.
-static NEXT: LazyLock<AtomicU64> =
-    LazyLock::new(|| AtomicU64::new(RandomState::new().hash_one(std::process::id()) >> 1));
+/// The counter for the next port.
+static NEXT: AtomicU64 = AtomicU64::new(0);
 
-/// Returns a loopback address that is currently free. Another process can still take it, so check who responds there.
+/// Returns a loopback address that is free, and that no other process of the testkit hands out.
 ///
 /// # Panics
 ///
@@ -30,7 +32,21 @@ fn next_if_free() -> Option<SocketAddr> {
     let step = NEXT.fetch_add(1, Ordering::Relaxed) % u64::from(COUNT);
     let offset = u16::try_from(step).expect("the remainder of a u16");
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, FIRST + offset));
-    TcpListener::bind(address).ok().map(|_| address)
+    (reserve(address.port()) && TcpListener::bind(address).is_ok()).then_some(address)
+}
+
+/// Reserves the block of a port until this process exits, and returns whether that succeeded. The lock is a UDP socket
+/// on the block's first port, which leaves that TCP port free.
+fn reserve(port: u16) -> bool {
+    static LOCKS: Mutex<BTreeMap<u16, UdpSocket>> = Mutex::new(BTreeMap::new());
+    let mut locks = LOCKS.lock().unwrap_or_else(PoisonError::into_inner);
+    match locks.entry(port - port % BLOCK) {
+        Entry::Occupied(_) => true,
+        Entry::Vacant(block) => {
+            let lock = UdpSocket::bind((Ipv4Addr::LOCALHOST, *block.key()));
+            lock.map(|lock| block.insert(lock)).is_ok()
+        }
+    }
 }
 
 #[cfg(test)]
@@ -43,6 +59,13 @@ mod tests {
         ports.sort_unstable();
         ports.dedup();
         assert_eq!(ports.len(), 100);
+    }
+
+    #[test]
+    fn block_that_another_process_has_locked_is_not_reserved() {
+        let mut last_blocks = (FIRST..FIRST + COUNT).step_by(BLOCK.into()).rev();
+        let lock = last_blocks.find_map(|port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).ok());
+        assert!(!reserve(lock.as_ref().unwrap().local_addr().unwrap().port() + 1));
     }
 
     #[test]

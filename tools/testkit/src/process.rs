@@ -4,12 +4,14 @@
 //! any reason (return, panic, SIGKILL), the kernel closes the pipe and the guard kills its process group. Cleanup must
 //! not depend on destructors, because statics are never dropped.
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -41,6 +43,19 @@ status=$?
 kill "$watcher"
 exit "$status"
 "#;
+
+thread_local! {
+    /// The processes that the test on this thread needs. See [`Process::require`].
+    static REQUIRED: RefCell<Vec<Weak<Process>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Returns the error of a required process that has exited by itself.
+pub(crate) fn unexpected_exit() -> Option<ProcessError> {
+    REQUIRED.with_borrow(|required| {
+        let mut processes = required.iter().filter_map(Weak::upgrade);
+        processes.find_map(|it| it.ended().filter(|_| !it.may_exit.load(Ordering::SeqCst)))
+    })
+}
 
 /// An error of a child process.
 #[derive(Debug, thiserror::Error)]
@@ -91,13 +106,6 @@ pub enum ProcessError {
         #[source]
         source: io::Error,
     },
-}
-
-impl ProcessError {
-    /// Returns whether the child exited because its port was in use, in which case another port may work.
-    pub fn is_port_taken(&self) -> bool {
-        matches!(self, Self::Ended { tail, .. } if tail.contains("address already in use"))
-    }
 }
 
 /// A program to run, with its arguments, environment and log file.
@@ -168,6 +176,8 @@ pub struct Process {
     log: PathBuf,
     pid: Pid,
     guard: Mutex<Child>,
+    /// Whether the caller has ended the child, or waits for its exit.
+    may_exit: AtomicBool,
 }
 
 impl Process {
@@ -184,7 +194,13 @@ impl Process {
             log: spec.log.clone(),
             pid,
             guard: Mutex::new(guard),
+            may_exit: AtomicBool::new(false),
         })
+    }
+
+    /// Makes every wait on this thread panic with the child's log, once the child has exited by itself.
+    pub fn require(self: &Arc<Self>) {
+        REQUIRED.with_borrow_mut(|required| required.push(Arc::downgrade(self)));
     }
 
     /// Returns the name that messages use for the program.
@@ -222,6 +238,8 @@ impl Process {
 
     /// Sends a signal to the child. See [`Process::pause`] for SIGSTOP.
     pub fn signal(&self, signal: Signal) -> Result<(), ProcessError> {
+        self.may_exit
+            .fetch_or(![Signal::STOP, Signal::CONT].contains(&signal), Ordering::SeqCst);
         // Hold the guard's lock while signalling: until the guard is reaped, the child's PID cannot have been reused.
         let mut guard = self.guard();
         let ended = guard.try_wait().ok().flatten().is_some();
@@ -259,6 +277,7 @@ impl Process {
 
     /// Sends SIGKILL to the child and its descendants, and waits until the child is dead.
     pub fn kill(&self) {
+        self.may_exit.store(true, Ordering::SeqCst);
         let mut guard = self.guard();
         if guard.try_wait().ok().flatten().is_none() {
             let group = Pid::from_child(&guard);
@@ -281,6 +300,7 @@ impl Process {
 
     /// Waits for the child to exit. Returns `None` if it still runs after `deadline`.
     pub async fn wait_exit(&self, deadline: Duration) -> Option<ExitStatus> {
+        self.may_exit.store(true, Ordering::SeqCst);
         within(deadline, || async { self.exit_status() }).await.ok()
     }
 

@@ -22,10 +22,6 @@ use crate::scratch::Scratch;
 use crate::wait::{DEADLINE, eventually};
 use history::History;
 
-/// The number of start attempts. Another process can take a port between the check that it is free and the child's
-/// bind.
-const ATTEMPTS: usize = 3;
-
 /// How far the samples of a live series reach into the future.
 const AHEAD: Duration = Duration::from_mins(20);
 
@@ -165,26 +161,16 @@ pub struct Prometheus {
 impl Prometheus {
     /// Starts a server and waits until it serves requests.
     pub async fn start(options: PrometheusOptions) -> Result<Self, PrometheusError> {
-        let mut attempt = 1;
-        loop {
-            match Self::try_start(&options).await {
-                Err(PrometheusError::Process(error)) if error.is_port_taken() && attempt < ATTEMPTS => attempt += 1,
-                outcome => return outcome,
-            }
-        }
-    }
-
-    async fn try_start(options: &PrometheusOptions) -> Result<Self, PrometheusError> {
         let prometheus = options.versions.locate(Program::Prometheus)?;
         let scratch = Scratch::new("testkit-prometheus-")?;
         let directory = scratch.path();
         let data = directory.join("data");
         let targets = ScrapeTargets::create(directory.join("targets"))?;
-        history::write(options, directory, &data).await?;
+        history::write(&options, directory, &data).await?;
         let configuration = options
             .configuration
             .clone()
-            .unwrap_or_else(|| configuration(options, &targets));
+            .unwrap_or_else(|| configuration(&options, &targets));
         fs::write(directory.join("prometheus.yml"), configuration)?;
 
         let address = free_address();

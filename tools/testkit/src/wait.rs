@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::process::unexpected_exit;
+
 /// The deadline for anything that must happen. It costs nothing on success, and allows for a busy machine. It is below
 /// the five minutes of the default window and lookback, so that a test fails if one of them wrongly applies.
 pub const DEADLINE: Duration = Duration::from_mins(4);
@@ -124,6 +126,9 @@ where
     let end = began + deadline;
     let mut last = "nothing".to_owned();
     loop {
+        if let Some(exit) = unexpected_exit() {
+            panic!("{exit}");
+        }
         match timeout_at(end, attempt()).await.map(Attempt::outcome) {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(seen)) => last = seen,

@@ -214,7 +214,11 @@ async fn m12_owner_may_scale_down_only_while_the_autoscaler_reports_target_manag
     create_autoscaler(&env, "broker", json!({})).await;
     wait_lowerable(&env, "broker", 1, false).await;
     let operator = env.operator().await;
-    env.wait_condition("broker", "Ready", "False", "TargetManaged").await;
+    let message = env.wait_summary("broker", "Ready", "False", "TargetManaged").await;
+    assert!(
+        !message.contains("ownerCheck"),
+        "the CRD rejects that remedy: {message}"
+    );
     wait_lowerable(&env, "broker", 1, true).await;
     write(2).await.unwrap();
 

@@ -27,7 +27,7 @@ async fn count_policies(plane: &autoscaler_testkit::plane::ControlPlane) -> usiz
 async fn m12_guard_blocks_nothing_without_the_crds_and_a_namespaced_installation_has_no_policy(
     #[case] installer: Installer,
 ) {
-    let plane = installer.start().await;
+    let plane = &installer.start().await;
     let env = installer.env_on(plane, "lifecycle").await;
     env.create_workload("StatefulSet", "other", 5).await;
     create_members(&env, "broker", json!({})).await;
@@ -52,11 +52,10 @@ async fn m12_guard_blocks_nothing_without_the_crds_and_a_namespaced_installation
 
     uninstall(&env, installer).await;
     install_in_one_namespace(&env, installer).await;
-    plane.kill();
 }
 
 async fn uninstall(env: &TestEnv, installer: Installer) {
-    let plane = env.plane;
+    let plane = &env.plane;
     if installer == Installer::Manifests {
         // The guides of 0.9.0 apply these after config/default.
         let additions = "kubectl apply -k config/guard
@@ -76,7 +75,7 @@ async fn uninstall(env: &TestEnv, installer: Installer) {
 
 /// Installs and upgrades an operator as the admin of the namespace `default`, whose users then need no grant.
 async fn install_in_one_namespace(env: &TestEnv, installer: Installer) {
-    let plane = env.plane;
+    let plane = &env.plane;
     let admin = "kubectl create rolebinding admin --clusterrole=admin --group=default-admins";
     let prepare = marked("namespaced-admin")[0].replace("shop", "default");
     run(

@@ -208,7 +208,7 @@ async fn command_in_the_refusal_grants_queries_to_that_user_only(#[case] install
     ] {
         let user = User::with_role(&env, name, "edit").await;
         let message = user.create(&object).await.unwrap_err();
-        run(env.plane, &message[message.find("kubectl create").unwrap()..]).await;
+        run(&env.plane, &message[message.find("kubectl create").unwrap()..]).await;
         eventually("the query is admitted", DEADLINE, || user.create(&object)).await;
     }
 
@@ -237,7 +237,7 @@ async fn one_binding_or_chart_value_grants_queries_to_groups_and_service_account
         Installer::Manifests => marked("grant-queries-kubectl"),
         Installer::Chart => marked("grant-queries-helm"),
     };
-    run(env.plane, &grant[0]).await;
+    run(&env.plane, &grant[0]).await;
     for user in [&member, &account] {
         eventually("the query is admitted", DEADLINE, || user.create(&object)).await;
     }

@@ -136,7 +136,7 @@ async fn examples_cooldown_lock_and_leave_survive_an_upgrade_and_a_rollback(
     let previous = PathBuf::from(std::env::var_os("PREVIOUS_OPERATOR").expect("run make test-takeover"));
     let source = previous.ancestors().find(|it| it.join("crds").exists()).unwrap();
     let previous_crd = source.join("crds/metricautoscaler.dev_metricautoscalers.yaml");
-    let mut env = TestEnv::on(own_plane().await, &format!("stored-{version}")).await;
+    let mut env = TestEnv::on(&own_plane().await, &format!("stored-{version}")).await;
     env.watches_profiles = true;
     switch_crd(&env, &previous_crd).await;
     let current = std::mem::replace(&mut env.program, previous.clone());

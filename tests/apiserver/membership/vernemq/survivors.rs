@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::metrics_api::{Answer, MetricsApi, PodUsage};
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::wait::eventually_slowly;
 use rstest::rstest;
 use serde_json::json;
 
 use super::devices::Devices;
 use super::{Brokers, Pods, TIMEOUT};
-use crate::shared::install;
+use crate::shared::own_plane;
 use crate::test_env::TestEnv;
 
 const CLIENTS: u32 = 1000;
@@ -93,12 +92,7 @@ async fn measure(brokers: &Brokers, samples: &Mutex<Vec<Vec<[u64; 2]>>>) {
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &str, #[case] doubles: bool) {
-    let plane = &*Box::leak(Box::new(
-        ControlPlane::start(PlaneOptions::default().with_ready_pods())
-            .await
-            .unwrap(),
-    ));
-    install(plane).await;
+    let plane = &own_plane().await;
     let samples = Arc::new(Mutex::new(Vec::<Vec<[u64; 2]>>::new()));
     let served = samples.clone();
     let pod = |(ordinal, [cpu, memory]): (usize, [u64; 2])| PodUsage {

@@ -70,7 +70,7 @@ impl CrashCase {
 
     async fn in_slot(slot: SemaphorePermit<'static>, cluster: MemberCluster, members: u32, in_flight: u32) -> Self {
         install_profile(&cluster, in_flight).await;
-        let api = RecordedApi::start(cluster.env.plane, cluster.kubelet.log().clone());
+        let api = RecordedApi::start(&cluster.env.plane, cluster.kubelet.log().clone());
         let mut case = Self {
             api,
             flags: &[],

@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
 use autoscaler_testkit::metrics_api::start_prometheus_adapter;
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use serde_json::json;
 
 use super::store::Backend;
 use super::workload::{QUEUE, Setup, Workload};
-use crate::shared::install;
+use crate::shared::own_plane;
 
 const RULES: &str = r#"
 rules:
@@ -25,11 +24,9 @@ externalRules:
 
 /// Starts its own control plane, because a cluster can have only one adapter.
 pub(super) async fn pasted_hpa(backend: Backend) {
-    let plane = ControlPlane::start(PlaneOptions::default().with_ready_pods()).await;
-    let plane = Box::leak(Box::new(plane.unwrap()));
-    install(plane).await;
+    let plane = &own_plane().await;
     let setup = Setup {
-        plane: Some(plane),
+        plane: Some(plane.clone()),
         window: 6,
         ..Setup::serving(90.0)
     };

@@ -57,7 +57,7 @@ pub(super) struct Setup {
     /// The seconds between evaluations. The default is 2 rather than the scaled-down 1, to give queries more time.
     pub(super) interval: u32,
     /// A dedicated control plane. `None` selects the shared one.
-    pub(super) plane: Option<&'static ControlPlane>,
+    pub(super) plane: Option<Arc<ControlPlane>>,
 }
 
 impl Setup {
@@ -128,7 +128,7 @@ impl Workload {
         // Starting is the expensive part of a run, and must not starve the runs that are measuring.
         static STARTS: Semaphore = Semaphore::const_new(4);
         let permit = STARTS.acquire().await.unwrap();
-        let plane = match setup.plane {
+        let plane = match &setup.plane {
             Some(own) => own,
             None => Box::pin(plane()).await,
         };

@@ -76,7 +76,7 @@ impl Pool {
         env.give_rights_to_pods().await;
         let mut pool = Self {
             operator: env.operator().await,
-            kubelet: Kubelet::start(env.plane, &env.namespace).await.unwrap(),
+            kubelet: Kubelet::start(&env.plane, &env.namespace).await.unwrap(),
             namespace_label: label.unwrap_or(&env.namespace).to_owned(),
             env,
             system,

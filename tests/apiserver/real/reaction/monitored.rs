@@ -1,15 +1,16 @@
 //! The namespace, the operator and the Prometheus that the runs of one test share.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_testkit::fault_proxy::{Fault, FaultProxy};
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use autoscaler_testkit::plane::ControlPlane;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use autoscaler_testkit::scrape_targets::ScrapeTargets;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use crate::shared::install;
+use crate::shared::own_plane;
 use crate::test_env::{Operator, TestEnv};
 
 pub(super) struct MonitoredNamespace {
@@ -53,13 +54,7 @@ impl MonitoredNamespace {
 }
 
 /// Returns a control plane that only this suite uses, because a cluster can have only one adapter.
-async fn plane() -> &'static ControlPlane {
-    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
-    let start = || async {
-        let options = PlaneOptions::default().with_ready_pods();
-        let plane = ControlPlane::start(options).await.unwrap();
-        install(&plane).await;
-        plane
-    };
-    PLANE.get_or_init(start).await
+async fn plane() -> &'static Arc<ControlPlane> {
+    static PLANE: OnceCell<Arc<ControlPlane>> = OnceCell::const_new();
+    PLANE.get_or_init(own_plane).await
 }

@@ -145,7 +145,7 @@ async fn time_of_a_scale_up_on_a_tripled_request_rate() {
     // The testkit waits for both APIs of the adapter, which serves only those that have rules.
     let rules = json!({"rules": rules, "externalRules": rules}).to_string();
     let monitored = MonitoredNamespace::start(None).await;
-    let _adapter = start_prometheus_adapter(monitored.env.plane, &monitored.store.url(), &rules)
+    let _adapter = start_prometheus_adapter(&monitored.env.plane, &monitored.store.url(), &rules)
         .await
         .unwrap();
     let compare = |case| {

@@ -8,16 +8,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use autoscaler_testkit::metrics_api::{Answer, MetricsApi};
-use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
+use autoscaler_testkit::plane::PlaneOptions;
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::Api;
 use kube::api::ListParams;
 use serde_json::{Value, json};
-use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
 use crate::real::side_by_side::random::Random;
-use crate::shared::install;
+use crate::shared::own_plane_with;
 use crate::test_env::TestEnv;
 
 const MAX: i64 = 12;
@@ -158,16 +157,6 @@ fn target(name: &str) -> Value {
     json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": name})
 }
 
-/// Starts a control plane whose pods become Ready and whose HPA controller reconciles every second.
-async fn start_plane() -> ControlPlane {
-    let options = PlaneOptions::default()
-        .with_ready_pods()
-        .with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=1s");
-    let plane = ControlPlane::start(options).await.unwrap();
-    install(&plane).await;
-    plane
-}
-
 /// The running Deployments of all pairs, and the metrics API that the HPA reads.
 struct LivePairs {
     pairs: &'static [Pair],
@@ -178,8 +167,9 @@ struct LivePairs {
 
 impl LivePairs {
     /// Starts the pairs on a control plane of their own, because it can have only one metrics API.
-    async fn start(plane: &'static OnceCell<ControlPlane>, pairs: &'static [Pair]) -> Self {
-        let plane = plane.get_or_init(start_plane).await;
+    async fn start(pairs: &'static [Pair]) -> Self {
+        let options = PlaneOptions::default().with_controller_manager_arg("--horizontal-pod-autoscaler-sync-period=1s");
+        let plane = &own_plane_with(options).await;
         let env = TestEnv::on(plane, "twins").await;
         let exporter = Arc::clone(&env.exporter);
         let metrics = MetricsApi::start(plane, move |asked| match exporter.value(&asked.metric) {
@@ -290,8 +280,7 @@ impl fmt::Display for End {
 
 /// Runs all phases.
 pub(crate) async fn run(seed: u64) -> Vec<End> {
-    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
-    let live = LivePairs::start(&PLANE, &PAIRS).await;
+    let live = LivePairs::start(&PAIRS).await;
     let _operator = live.env.operator().await;
     for pair in &PAIRS {
         live.env.create(&pair.hpa(&live.env).to_string()).await;
@@ -323,13 +312,12 @@ pub(crate) async fn run(seed: u64) -> Vec<End> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Kubernetes 1.36: make test-side-by-side"]
 async fn r13_scale_up_window_ignores_a_spike_beside_a_dead_metric_but_not_a_flaky_overload() {
-    static PLANE: OnceCell<ControlPlane> = OnceCell::const_new();
     static PAIR: Pair = Pair {
         name: "spike",
         value: false,
         behavior: r#"{"scaleUp": {"stabilizationWindowSeconds": 3600}}"#,
     };
-    let live = LivePairs::start(&PLANE, std::slice::from_ref(&PAIR)).await;
+    let live = LivePairs::start(std::slice::from_ref(&PAIR)).await;
     let env = &live.env;
     let operator = env.operator().await;
     let mut objects = [PAIR.hpa(env), PAIR.autoscaler(env)];

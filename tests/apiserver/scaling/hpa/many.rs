@@ -24,7 +24,7 @@ async fn r26_autoscalers_in_one_namespace_share_one_request_for_cpu_usage() {
     let count: u32 = std::env::var("AUTOSCALERS").map_or(50, |count| count.parse().unwrap());
     let interval = (count / 25).clamp(2, 15);
     // The test needs its own control plane, because this operator watches all namespaces.
-    let SecondPlane { plane, metrics, .. } = &*Box::leak(Box::new(Box::pin(SecondPlane::start()).await));
+    let SecondPlane { plane, metrics, .. } = &Box::pin(SecondPlane::start()).await;
     let fill = async |_| {
         let env = TestEnv::on(plane, "many").await;
         let mut usage = Vec::new();
@@ -59,5 +59,4 @@ async fn r26_autoscalers_in_one_namespace_share_one_request_for_cpu_usage() {
     );
     // A response is cached for 90% of an interval, and one request may already have been in flight.
     assert!(requests > 0.0 && requests <= f64::from(NAMESPACES) * (intervals / 0.9 + 2.0));
-    plane.kill();
 }

@@ -17,7 +17,7 @@ async fn target(env: &TestEnv, kind: &str) -> Value {
     static INSTALLED: OnceCell<()> = OnceCell::const_new();
     let install = async || {
         for kind in ["KafkaConnect", "StrimziPodSet", "DeploymentConfig"] {
-            brokers::install_as(env.plane, kind).await;
+            brokers::install_as(&env.plane, kind).await;
         }
     };
     INSTALLED.get_or_init(install).await;

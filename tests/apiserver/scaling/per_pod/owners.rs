@@ -37,7 +37,7 @@ async fn r10_per_pod_metric_includes_pods_that_a_recreated_target_adopted() {
 /// Creates a `Broker` of two members that the operator may read and scale, and a `StatefulSet` whose two pods have a
 /// load of 200 each. The broker owns the `StatefulSet` if `is_owner` is true.
 async fn broker(env: &TestEnv, selector: &str, is_owner: bool) {
-    brokers::install(env.plane).await;
+    brokers::install(&env.plane).await;
     let rules = [
         "{apiGroups: [example.com], resources: [brokers], verbs: [get, list, watch]}",
         "{apiGroups: [example.com], resources: [brokers/scale], verbs: [get, patch]}",

@@ -16,7 +16,7 @@ async fn hold_first_write(kind: &str) -> (GatedEnv, Operator, Mark) {
     let env = &gated.env;
     env.set_load(500.0).await;
     if kind == "Broker" {
-        brokers::install(env.plane).await;
+        brokers::install(&env.plane).await;
         let rules = [
             "{apiGroups: [example.com], resources: [brokers], verbs: [get, list, watch]}",
             "{apiGroups: [example.com], resources: [brokers/scale], verbs: [get]}",

@@ -37,7 +37,7 @@ static KUBERNETES: Module = Module {
     go_sum: include_str!("../../go/kubernetes/go.sum"),
     tags: "",
     ldflags: "-s -w -X k8s.io/component-base/version.gitVersion=v1.36.3 -X k8s.io/component-base/version.gitMajor=1 \
-              -X k8s.io/component-base/version.gitMinor=36 -X sigs.k8s.io/kwok/pkg/consts.Version=v0.8.0",
+              -X k8s.io/component-base/version.gitMinor=36",
 };
 
 // Prometheus tags release 3.xx as Go module v0.3xx. Omitting cloud service discovery halves the link time. Kubernetes
@@ -146,8 +146,7 @@ pub const KEDA_VERSION: &str = "v2.20.2";
 
 /// The etcd version that the API server's client is tested with in the pinned Kubernetes release.
 const ETCD: &str = "v3.6.8";
-// kwok and the test adapter are pinned in the Kubernetes module, so that its libraries are compiled only once.
-const KWOK: &str = "v0.8.0";
+// The test adapter is pinned in the Kubernetes module, so that its libraries are compiled only once.
 const TEST_ADAPTER: &str = "v1.36.0";
 // metrics-server is pinned in the Prometheus module. In the Kubernetes module it would raise the API server's CEL
 // version.
@@ -173,7 +172,6 @@ impl GoBuild {
             }
             Program::KubeScheduler => (&KUBERNETES, "k8s.io/kubernetes/cmd/kube-scheduler", "half a minute"),
             Program::Kubectl => (&KUBERNETES, "k8s.io/kubernetes/cmd/kubectl", "half a minute"),
-            Program::Kwok => (&KUBERNETES, "sigs.k8s.io/kwok/cmd/kwok", "a minute"),
             Program::Prometheus => (
                 &PROMETHEUS,
                 "github.com/prometheus/prometheus/cmd/prometheus",
@@ -226,7 +224,6 @@ impl GoBuild {
         };
         let version = match program {
             Program::Etcd => ETCD,
-            Program::Kwok => KWOK,
             Program::TestAdapter => TEST_ADAPTER,
             Program::MetricsServer => METRICS_SERVER,
             Program::KubeApiserver
@@ -396,7 +393,6 @@ mod tests {
         for (module, pin) in [
             (&KUBERNETES, format!("k8s.io/kubernetes {}", KUBERNETES.version)),
             (&KUBERNETES, format!("go.etcd.io/etcd/server/v3 {ETCD}")),
-            (&KUBERNETES, format!("sigs.k8s.io/kwok {KWOK}")),
             (
                 &KUBERNETES,
                 format!("sigs.k8s.io/custom-metrics-apiserver {TEST_ADAPTER}"),

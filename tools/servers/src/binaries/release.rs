@@ -57,11 +57,6 @@ impl Release {
                     asset("prometheus/prometheus", "sha256sums.txt"),
                 )
             }
-            // kwok has no file of checksums, but GitHub's description of a release has the digest of each asset.
-            Program::Kwok => (
-                asset("kubernetes-sigs/kwok", &format!("kwok-linux-{architecture}")),
-                format!("api.github.com/repos/kubernetes-sigs/kwok/releases/tags/{version}"),
-            ),
             _ => return None,
         };
         Some(Self {

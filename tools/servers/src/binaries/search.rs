@@ -92,7 +92,6 @@ fn version_of(program: Program, path: &Path) -> Option<Version> {
         | Program::KubeApiserver
         | Program::KubeControllerManager
         | Program::KubeScheduler
-        | Program::Kwok
         | Program::Prometheus
         | Program::Promtool
         | Program::PromLabelProxy
@@ -149,7 +148,6 @@ mod tests {
             read("Client Version: v1.31.0\nKustomize Version: v5.4.2"),
             Some((1, 31))
         );
-        assert_eq!(read("kwok version v0.8.0 go1.26.8 (linux/amd64)"), Some((0, 8)));
         assert_eq!(read("devel"), None);
     }
 

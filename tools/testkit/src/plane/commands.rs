@@ -23,8 +23,6 @@ const AUDIT_POLICY: &str = r#"{"apiVersion": "audit.k8s.io/v1", "kind": "Policy"
     {"level": "Metadata"}
 ]}"#;
 
-const STAGES: &str = include_str!("manifests/stages.yaml");
-
 /// A builder of component command lines, from the control plane's directory and credentials.
 #[derive(Debug)]
 pub(super) struct Commands<'a> {
@@ -132,29 +130,6 @@ impl Commands<'_> {
         let spec = self.kubernetes_client("kube-scheduler", program, User::Scheduler, address);
         let spec = spec.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
         (spec, self.healthz(address))
-    }
-
-    pub(super) fn kwok(&self, program: PathBuf, address: SocketAddr) -> io::Result<(ProcessSpec, Probe)> {
-        fs::write(self.directory.join("stages.yaml"), STAGES)?;
-        let spec = self.spec("kwok", program).args([
-            format!("--kubeconfig={}", self.access.kubeconfig_path(User::Kubelet).display()),
-            format!("--config={}", self.file("stages.yaml")),
-            // Manage only the fake node, because other nodes belong to the testkit's kubelets.
-            "--manage-all-nodes=false".to_owned(),
-            "--manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake".to_owned(),
-            "--node-lease-duration-seconds=0".to_owned(),
-            "--cidr=10.128.0.0/16".to_owned(),
-            "--node-ip=10.127.0.1".to_owned(),
-            format!("--server-address={address}"),
-        ]);
-        let request = client(None).get(format!("http://{address}/healthz"));
-        Ok((
-            spec,
-            Probe {
-                request,
-                contains: "ok".to_owned(),
-            },
-        ))
     }
 
     /// Returns the arguments that the controller manager and the scheduler share.

@@ -55,13 +55,25 @@ async fn error_for_a_child_that_exits_early_includes_its_last_log_lines() {
         .wait_ready(DEADLINE, || async { Err("refused".to_owned()) })
         .await
         .unwrap_err();
-    assert!(error.is_port_taken(), "{error}");
+    assert!(error.to_string().ends_with("address already in use"), "{error}");
     assert!(
         error
             .to_string()
             .starts_with("script ended early (exit status: 1); its last lines in"),
         "{error}"
     );
+}
+
+#[tokio::test]
+#[should_panic(expected = "script ended early (exit status: 3)")]
+async fn wait_fails_at_once_if_a_required_child_exits_by_itself() {
+    let directory = TempDir::new().unwrap();
+    let start = |script| Arc::new(Process::spawn(&shell(&directory, script)).unwrap());
+    let (killed, crashed) = (start("exec sleep 600"), start("exit 3"));
+    killed.require();
+    killed.kill();
+    crashed.require();
+    eventually("what never happens", DEADLINE, || async { false }).await;
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ async fn is_labeled(env: &TestEnv, name: &str) -> bool {
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn m12_operator_labels_only_autoscalers_that_can_never_have_members() {
-    let plane = Installer::Manifests.start().await;
+    let plane = &Installer::Manifests.start().await;
     let mut env = Installer::Manifests.env_on(plane, "labels").await;
     env.has_the_cluster = true;
     env.give_rights_to_members().await;
@@ -50,7 +50,6 @@ async fn m12_operator_labels_only_autoscalers_that_can_never_have_members() {
     let members = json!({"spec": {"membership": {"profileName": "vernemq"}}});
     env.edit("later", members).await;
     wait_lowerable(&env, "later", 1, false).await;
-    plane.kill();
 }
 
 #[tokio::test]
