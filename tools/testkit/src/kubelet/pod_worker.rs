@@ -263,7 +263,7 @@ impl PodWorker {
                     let is_ready = *readiness.borrow_and_update();
                     // `self.set_ready` cannot be called here, because the probe borrows `self.address`.
                     change_ready(&mut self.status, is_ready);
-                    self.statuses.send_replace(Some(self.status.clone()));
+                    publish(&self.statuses, &self.status);
                 }
                 // The caller sends SIGKILL.
                 () = &mut dead => return Stopped::Exited(137),
@@ -322,8 +322,13 @@ impl PodWorker {
     }
 
     fn publish(&self) {
-        self.statuses.send_replace(Some(self.status.clone()));
+        publish(&self.statuses, &self.status);
     }
+}
+
+/// Passes on a status only if it has changed, because a write after each probe would load the API server.
+fn publish(statuses: &watch::Sender<Option<Status>>, status: &Status) {
+    statuses.send_if_modified(|last| last.replace(status.clone()).as_ref() != Some(status));
 }
 
 fn change_ready(status: &mut Status, is_ready: bool) {
