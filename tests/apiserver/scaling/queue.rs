@@ -1,19 +1,11 @@
-//! `spec.queue` together with each other feature, and with lost, late and doubled data (R39). The test exports the
-//! queue's series. `real/queues.rs` has real brokers and workers.
+//! `spec.queue` on real servers (R39). The test exports the queue's series. `tests/scenarios/pairs/queues.scale` has its
+//! decisions, and `suites/queues.rs` has real brokers and workers.
 
-use std::time::Duration;
-
-use autoscaler_testkit::exporter::Exporter;
-use autoscaler_testkit::prometheus::PrometheusOptions;
-use jiff::{Timestamp, ToSpan};
 use serde_json::{Value, json};
 
 use crate::plugin::as_admin;
 use crate::scaling::busy_pods::workers::{JOBS, Workers};
-use crate::targets::rollout::set_node_selector;
 use crate::test_env::{Operator, TestEnv, assert_contains, assert_mentions};
-
-const SCRAPE: Duration = Duration::from_secs(15);
 
 /// Creates an autoscaler whose queue reads the gauges `waiting` and `running`. `more` is merged into its spec.
 async fn autoscale(env: &TestEnv, more: Value) -> Operator {
@@ -134,125 +126,6 @@ async fn r39_scale_down_of_a_queue_spares_its_busy_pods() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_queue_is_limited_by_a_cap_and_by_schedules() {
-    let env = started("queue-limits", 1, 840.0, 1.0).await;
-    let _operator = autoscale(&env, json!({"maxReplicasFrom": {"query": "vector(5)"}})).await;
-    let limit = env
-        .wait_condition("web", "ScalingLimited", "True", "CappedByQuery")
-        .await;
-    assert_mentions(&limit, &["8", "5"]);
-    env.wait_wanted("Deployment", "web", 5).await;
-
-    let [from, until] = [-1, 1].map(|hours| (Timestamp::now() + hours.hours()).strftime("%H:%M").to_string());
-    for (bound, replicas) in [("minReplicas", 7), ("maxReplicas", 2), ("maxReplicas", 0)] {
-        let schedule = json!({"name": "now", bound: replicas, "from": from, "until": until});
-        env.edit("web", json!({"spec": {"timeZone": "UTC", "schedules": [schedule]}}))
-            .await;
-        env.wait_wanted("Deployment", "web", replicas).await;
-    }
-    env.edit("web", json!({"spec": {"schedules": null}})).await;
-    env.wait_wanted("Deployment", "web", 5).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_rollout_blocks_only_the_scale_down_of_a_queue() {
-    let env = started("queue-rollout", 4, 0.0, 4.0).await;
-    let _operator = autoscale(&env, json!({})).await;
-    // No node has that label, so the rollout hangs.
-    set_node_selector(&env, "Deployment", json!({"nowhere": "to-be-found"})).await;
-    set(&env, "running", 1.0).await;
-    env.wait_condition("web", "ScalingLimited", "True", "RolloutInProgress")
-        .await;
-    set(&env, "waiting", 600.0).await;
-    env.wait_wanted("Deployment", "web", 6).await;
-    set(&env, "waiting", 0.0).await;
-    set_node_selector(&env, "Deployment", Value::Null).await;
-    env.wait_wanted("Deployment", "web", 1).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_lost_part_blocks_only_a_scale_down_and_a_lost_backlog_starts_the_fallback() {
-    let env = started("queue-lost", 4, 0.0, 4.0).await;
-    let operator = autoscale(&env, json!({"fallback": {"minReplicas": 8, "afterSeconds": 2}})).await;
-    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    env.exporter.remove("running");
-    env.wait_summary_mentions("web", &["queue.running", "no series"]).await;
-    assert_stays(&env, &operator, 4).await;
-    set(&env, "waiting", 720.0).await;
-    env.wait_wanted("Deployment", "web", 6).await;
-
-    env.exporter.remove("waiting");
-    env.wait_wanted("Deployment", "web", 8).await;
-    env.wait_summary_mentions("web", &["queue.waiting", "had series earlier"])
-        .await;
-    set(&env, "running", 2.0).await;
-    set(&env, "waiting", 0.0).await;
-    env.wait_wanted("Deployment", "web", 2).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_worker_that_is_not_scraped_counts_as_fully_loaded() {
-    let workers = Workers::deployment("queue-unscraped", &[0; 4]).await;
-    let env = &workers.env;
-    set(env, "waiting", 0.0).await;
-    let exporters = workers.pods.iter().map(|pod| {
-        let exporter = Exporter::start();
-        exporter.set("running", 1.0);
-        let labels = [("namespace", env.namespace.as_str()), ("pod", pod)];
-        env.prometheus
-            .add_target("workers", exporter.address(), &labels)
-            .unwrap();
-        exporter
-    });
-    let exporters: Vec<_> = exporters.collect();
-    let running = format!(r#"sum(running{{namespace="{}"}})"#, env.namespace);
-    env.prometheus.wait_for(&running, |jobs| jobs > 3.5).await;
-    exporters[0].fail(true);
-    exporters[1].fail(true);
-    env.prometheus.wait_for(&running, |jobs| jobs < 2.5).await;
-    let operator = autoscale(env, json!({})).await;
-    assert_stays(env, &operator, 4).await;
-    exporters[2].set("running", 0.0);
-    env.wait_wanted("Deployment", "web", 3).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_late_arrivals_count_in_full() {
-    let late = (Duration::from_mins(30), Duration::from_mins(2));
-    let options =
-        PrometheusOptions::default().with_history_until("jobs_total", late, SCRAPE, |age| 8.0 * age.as_secs_f64());
-    let env = TestEnv::with_prometheus("queue-late", options).await;
-    set(&env, "waiting", 0.0).await;
-    env.workload("Deployment", "web", 8).await;
-    let queue = json!({"running": null, "arrivals": "sum(rate(jobs_total[5m]))"});
-    let operator = autoscale(&env, json!({"queue": queue})).await;
-    env.wait_wanted("Deployment", "web", 4).await;
-    assert_stays(&env, &operator, 4).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_backlog_that_a_replaced_exporter_doubles_causes_no_scale_up() {
-    let old = r#"waiting{job="exporter",instance="old:80",pod="exporter-old"}"#;
-    let options = PrometheusOptions::default().with_history(old, Duration::from_hours(1), SCRAPE, |_| 360.0);
-    let env = TestEnv::with_prometheus("queue-doubled", options.with_scrapes_after_history()).await;
-    set(&env, "running", 1.0).await;
-    env.workload("Deployment", "web", 1).await;
-    let more = json!({"queue": {"waiting": "sum(waiting)"}});
-    let operator = autoscale(&env, more).await;
-    env.wait_wanted("Deployment", "web", 4).await;
-    set(&env, "waiting", 360.0).await;
-    assert_stays(&env, &operator, 4).await;
-    set(&env, "waiting", 600.0).await;
-    env.wait_wanted("Deployment", "web", 6).await;
-}
-
-#[tokio::test]
 async fn empty_result_while_no_pod_is_ready_is_not_blamed_on_the_query() {
     let env = TestEnv::new("no-ready-pod").await;
     let manifest = env.workload_manifest("Deployment", "web", 1);
@@ -262,33 +135,4 @@ async fn empty_result_while_no_pod_is_ready_is_not_blamed_on_the_query() {
     env.autoscale("web", "Deployment", "web", "").await;
     env.wait_summary_mentions("web", &["no series", "no Ready pod"]).await;
     assert!(!env.status("web").await.summary.unwrap().contains("labels"));
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_tolerance_that_the_user_has_set_applies_while_every_slot_is_blocked() {
-    let env = started("queue-tolerance", 4, 2.0, 4.0).await;
-    let more = json!({"queue": {"completed": "vector(0)"}, "behavior": {"scaleUp": {"tolerance": "0.1"}}});
-    assert_stays(&env, &autoscale(&env, more).await, 4).await;
-}
-
-#[rstest::rstest]
-#[case::running_jobs_count_once(json!({"running": null, "arrivals": "vector(0.1)", "jobSeconds": 60}), (6.0, 0.0), 6, "6 in all")]
-#[case::batch(json!({"running": null, "arrivals": "vector(0)", "drainSeconds": 3600}), (7200.0, 0.0), 4, "workers stay")]
-#[case::every_slot_is_blocked(json!({"completed": "vector(0)"}), (2.0, 4.0), 5, "assumed")]
-#[case::paused(json!({"completed": "vector(0)"}), (720.0, 0.0), 6, "no job has ended")]
-#[case::too_many_run(json!({}), (0.0, 139.0), 10, "jobsPerReplica")]
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r39_unusual_queue_gets_its_replica_count_and_an_explanation(
-    #[case] queue: Value,
-    #[case] jobs: (f64, f64),
-    #[case] replicas: u32,
-    #[case] term: &str,
-) {
-    let env = started("queue-unusual", 4, jobs.0, jobs.1).await;
-    let operator = autoscale(&env, json!({"queue": queue})).await;
-    env.wait_wanted("Deployment", "web", replicas).await;
-    assert_stays(&env, &operator, replicas).await;
-    assert_mentions(&env.status("web").await.summary.unwrap(), &[term]);
 }

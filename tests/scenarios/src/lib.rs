@@ -18,6 +18,7 @@ mod probe;
 #[cfg(test)]
 mod properties;
 pub mod query;
+pub mod queue;
 pub mod reasons;
 mod runner;
 pub mod scenario;

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! policy                                          # omitted settings have the defaults of the CRD
-//!     bounds MIN MAX [idle TIME]                  # required, as is one metric; `idle` is required with a MIN of 0
+//!     bounds MIN MAX [idle TIME]                  # required, as is a metric or a queue; `idle` with a MIN of 0
 //!     interval TIME
 //!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME]
 //!         [perPod] [dataChecks ?]                 # on the same line
@@ -16,6 +16,7 @@
 //!     schedule NAME min|max N from TIME until TIME
 //!     forecast NAME readyAfter TIME usually N [then N at TIME]...   # for one metric, with the load of every earlier day
 //!     cap QUERY                                   # maxReplicasFrom; `source ... for cap` sets how it responds
+//!     queue FIELD VALUE...                        # spec.queue, with the fields of the CRD
 //! load TIME                                       # the time between two samples
 //!     NAME{LABEL="VALUE"} SAMPLE...               # as promtool writes them: 5  5x3  0+10x3  _  _x3  stale
 //! event TIME replicas N                           # the user sets spec.replicas
@@ -124,12 +125,7 @@ fn check_metric_names(scenario: &Scenario) -> Result<(), ParseError> {
             TimelineEvent::Policy(setting) => spec.set(setting.clone()),
             TimelineEvent::Source {
                 metric: Some(metric), ..
-            } if spec
-                .metrics
-                .iter()
-                .chain(&spec.cap)
-                .all(|known| known.policy.name != *metric) =>
-            {
+            } if spec.query(metric).is_none() => {
                 return Err(ParseError::new(
                     *line,
                     "a metric of the policy",

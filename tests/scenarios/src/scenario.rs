@@ -15,6 +15,7 @@ use jiff::tz::TimeZone;
 use crate::forecast::Forecast;
 use crate::probe::{NAMESPACE, STATEFUL_SET};
 use crate::query::Query;
+use crate::queue::Queue;
 use crate::series::Series;
 
 /// One scenario.
@@ -55,6 +56,8 @@ pub struct Spec {
     pub forecasts: Vec<Forecast>,
     /// The query of `maxReplicasFrom`, as a metric named `cap`.
     pub cap: Option<Metric>,
+    /// `spec.queue`.
+    pub queue: Option<Queue>,
 }
 
 /// One metric.
@@ -99,6 +102,8 @@ pub enum Setting {
     Forecast(Forecast),
     /// `cap`.
     Cap(Box<Metric>),
+    /// `queue`.
+    Queue(Queue),
 }
 
 /// One statement of the timeline.
@@ -329,15 +334,28 @@ impl Spec {
             Setting::Schedule(name, schedule) => drop(self.schedules.insert(name, schedule)),
             Setting::Forecast(forecast) => self.forecasts.push(forecast),
             Setting::Cap(query) => self.cap = Some(*query),
+            Setting::Queue(queue) => self.queue = Some(queue),
         }
+    }
+
+    /// Returns the metric, the cap or the query of the queue that has this name.
+    pub(crate) fn query(&self, name: &str) -> Option<&Metric> {
+        let of_queue = self.queue.iter().flat_map(|queue| &queue.queries);
+        let mut all = self.metrics.iter().chain(&self.cap).chain(of_queue);
+        all.find(|it| it.policy.name == name)
     }
 
     /// Returns the spec as an evaluation takes it.
     pub(crate) fn compiled(&self) -> CompiledSpec {
-        let metrics = self
-            .metrics
-            .iter()
-            .map(|it| CompiledMetric::Query(Box::new(it.compiled())));
+        let compile = |it: &Metric| CompiledMetric::Query(Box::new(it.compiled()));
+        let (mut policy, mut metrics): (_, Vec<_>) = (self.policy(), self.metrics.iter().map(compile).collect());
+        if let Some(queue) = &self.queue {
+            let compiled = queue.compile(self.bounds.sleeps_after().is_some(), &self.scale_up);
+            let compiled = compiled.expect("the parser has validated the queue");
+            metrics.extend(compiled.metrics.iter().cloned());
+            policy.metrics.extend(compiled.policy.metrics);
+            policy.queue = compiled.policy.queue;
+        }
         // With a forecast, the schedules' minimums start early.
         let lead = self.forecasts.iter().map(|forecast| forecast.ready_after).max();
         let list = self.schedules.values().cloned().collect();
@@ -345,7 +363,7 @@ impl Spec {
             schedules: Some(Schedules::new(TimeZone::UTC, list, lead.unwrap_or_default()).into()),
             cap: self.cap.as_ref().map(|cap| cap.compiled().into()),
             is_trusted_to_wake: self.metrics.iter().any(|it| !it.per_pod && !it.is_checked),
-            ..CompiledSpec::from_policy(self.policy(), metrics.collect())
+            ..CompiledSpec::from_policy(policy, metrics.into())
         }
     }
 

@@ -34,9 +34,7 @@ pub(crate) struct ScenarioSource<'a> {
 
 impl<'a> ScenarioSource<'a> {
     fn probes(self, metric: &QueryMetric) -> Probes<'a> {
-        let spec = &self.world.object.spec;
-        let mut metrics = spec.metrics.iter().chain(&spec.cap);
-        let metric = metrics.find(|it| it.policy.name == metric.name);
+        let metric = self.world.object.spec.query(&metric.name);
         Probes {
             metric: metric.expect("the compiled spec has the scenario's metrics"),
             series: &self.world.series,

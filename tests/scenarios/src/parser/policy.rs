@@ -4,15 +4,19 @@ use std::collections::BTreeMap;
 
 use autoscaler_core::per_pod::WarmUp;
 use autoscaler_core::policy::GROWTH_SETTLE;
+use autoscaler_core::queue::QueuePart;
 use autoscaler_core::schedule::{Periods, Schedule};
 use autoscaler_core::{
     Bounds, Cooldown, Fallback, MetricPolicy, RatePolicy, RateUnit, Replicas, ScalingRules, Seconds, SelectPolicy,
     Target, TargetKind, WhenMissing, WhenNan,
 };
 use autoscaler_promql::PlannedQuery;
+use serde_json::{Map, Value};
 
 use super::promql;
 use crate::forecast::Forecast;
+use crate::query::Query;
+use crate::queue::Queue;
 use crate::scenario::{Metric, Setting, Spec};
 use crate::text::{Found, ParseError, Statement, Words};
 use crate::time;
@@ -28,6 +32,19 @@ const WHEN_MISSING: [(&str, WhenMissing); 3] = [
 ];
 const WHEN_NAN: [(&str, WhenNan); 2] = [("Hold", WhenNan::Hold), ("Zero", WhenNan::Zero)];
 const DATA_CHECKS: [(&str, bool); 2] = [("Enabled", true), ("Disabled", false)];
+const QUEUE_FIELDS: [&str; 11] = [
+    "waiting",
+    "running",
+    "completed",
+    "arrivals",
+    "jobSeconds",
+    "jobSecondsFrom",
+    "jobsPerReplica",
+    "drainSeconds",
+    "activationValue",
+    "whenMissing",
+    "dataChecks",
+];
 const SELECT: [(&str, SelectPolicy); 3] = [
     ("Max", SelectPolicy::Max),
     ("Min", SelectPolicy::Min),
@@ -68,12 +85,13 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
         schedules: BTreeMap::new(),
         forecasts: Vec::new(),
         cap: None,
+        queue: None,
     };
     for setting in settings {
         spec.set(setting);
     }
-    if spec.metrics.is_empty() {
-        return Err(lacks("a setting metric"));
+    if spec.metrics.is_empty() && spec.queue.is_none() {
+        return Err(lacks("a setting metric or queue"));
     }
     let has_metric = |forecast: &Forecast| spec.metrics.iter().any(|metric| metric.policy.name == forecast.metric);
     if !spec.forecasts.iter().all(has_metric) {
@@ -109,6 +127,7 @@ pub(super) fn setting(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         ("schedule", schedule),
         ("forecast", forecast),
         ("cap", cap),
+        ("queue", queue),
     ])?;
     read(words)
 }
@@ -269,10 +288,44 @@ fn forecast(words: &mut Words<'_>) -> Result<Setting, ParseError> {
 
 fn cap(words: &mut Words<'_>) -> Result<Setting, ParseError> {
     let query = words.read(promql::QUERY, promql::query)?;
+    Ok(Setting::Cap(Box::new(without_target("cap", query))))
+}
+
+fn queue(words: &mut Words<'_>) -> Result<Setting, ParseError> {
+    let (mut fields, mut queries) = (Map::new(), Vec::new());
+    while words.peek().is_some() {
+        let field = words.read("a field of spec.queue", |word| {
+            QUEUE_FIELDS.contains(&word).then_some(word)
+        })?;
+        let name = format!("queue.{field}");
+        let value = if QueuePart::from_name(&name).is_some() {
+            let query = words.read(promql::QUERY, promql::query)?;
+            let text = query.text.clone();
+            queries.push(without_target(&name, query));
+            text.into()
+        } else {
+            let value = words.next("a value")?;
+            value.parse().unwrap_or_else(|_| Value::from(value))
+        };
+        fields.insert(field.to_owned(), value);
+    }
+    let queue = Queue { fields, queries };
+    match queue.compile(true, &ScalingRules::default_scale_up()) {
+        Ok(_) => Ok(Setting::Queue(queue)),
+        Err(error) => Err(ParseError::new(
+            words.line,
+            "a valid queue",
+            Found::Text(error.to_string()),
+        )),
+    }
+}
+
+/// Returns a query whose result is not compared with a target value.
+fn without_target(name: &str, query: Query) -> Metric {
     let planned = PlannedQuery::new(&query.text, None);
-    Ok(Setting::Cap(Box::new(Metric {
+    Metric {
         policy: MetricPolicy {
-            name: "cap".to_owned(),
+            name: name.to_owned(),
             target: None,
             when_missing: WhenMissing::Hold,
             when_nan: WhenNan::Hold,
@@ -285,5 +338,5 @@ fn cap(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         look_back: None,
         per_pod: false,
         is_checked: true,
-    })))
+    }
 }

@@ -25,12 +25,12 @@ use super::*;
     "line 3: expected a lowest count that is not above the highest, both at least 1, found \"5 2\""
 )]
 #[case(3, "", "line 4: expected the setting bounds, found \"the end of the policy\"")]
-#[case(4, "", "line 3: expected a setting metric, found \"the end of the policy\"")]
+#[case(4, "", "line 3: expected a setting metric or queue, found \"the end of the policy\"")]
 #[case(4, "    bounds 1 10", "line 4: expected each setting once, found \"bounds\"")]
 #[case(
     3,
     "    limits 1 10",
-    "line 3: expected one of bounds, interval, metric, scaleUp, scaleDown, cooldown, fallback, schedule, forecast, cap, found \"limits\""
+    "line 3: expected one of bounds, interval, metric, scaleUp, scaleDown, cooldown, fallback, schedule, forecast, cap, queue, found \"limits\""
 )]
 #[case(
     3,
