@@ -1,4 +1,4 @@
-# All tasks for developers and CI. `make help` lists them.
+# All tasks for developers and CI. `make help` lists the usual ones, and `make help-all` lists all.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
@@ -19,7 +19,7 @@ WITH_SERVERS := $(CARGO) build --locked --quiet --package servers && $(PROGRAMS)
 # $(call threads,N) runs N tests per core, for the suites that wait for servers. Unit tests keep the default of one.
 threads = RUST_TEST_THREADS=$${RUST_TEST_THREADS:-$$($(PROGRAMS)/testkit threads $(1))}
 # Runs the tests of tests/apiserver that the following arguments select, including the ignored ones.
-SUITE := $(call threads,3) $(CARGO) test --locked --workspace --test apiserver -- --include-ignored
+SUITE = $(call threads,3) $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver $(RUNNER) -- --include-ignored
 # Relative to this file, because `make previous` runs it in the directory of another version.
 MAKE_DIR := $(dir $(firstword $(MAKEFILE_LIST)))tools/make
 # Tools and servers that are downloaded or built once per machine.
@@ -67,9 +67,15 @@ demo: prerequisites ## Watch two workloads and an etcd cluster scale on a real c
 test: ## Run the unit tests, and the operator on real Kubernetes and Prometheus (FILTER=name)
 	@$(MAKE) --no-print-directory --keep-going test-unit test-apiserver
 
-.PHONY: help
-help: ## List the targets
-	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z][a-z-]*:.*## / { printf "  %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# $(call targets,MARK) lists the targets in the sections whose heading begins with MARK.
+targets = awk -F ':.*\#\# ' '/^\#\#@/ { is_shown = /^$(1) /; sub(/^[^ ]* /, ""); if (is_shown) printf "\n%s\n", $$0; next } \
+	is_shown && /^[a-z][a-z-]*:.*\#\# / { printf "  %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# In the order in which `make help` lists their targets.
-include $(addprefix $(MAKE_DIR)/,deploy.mk checks.mk suites.mk image.mk release.mk)
+.PHONY: help help-all
+help:
+	@$(call targets,\#\#@)
+help-all: ## Also list the other suites, the benchmarks, and the steps of a release
+	@$(call targets,\#\#@[+]?)
+
+# In the order in which their targets are listed. `make help` omits the sections that are marked `##@+`.
+include $(addprefix $(MAKE_DIR)/,checks.mk deploy.mk suites.mk bench.mk image.mk release.mk)

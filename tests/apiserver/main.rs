@@ -5,12 +5,11 @@
 mod data;
 mod diagnosis;
 mod install;
-mod integrations;
 mod membership;
 mod plugin;
 mod process;
-mod real;
 mod scaling;
+mod suites;
 mod support;
 mod targets;
 

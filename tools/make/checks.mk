@@ -6,17 +6,32 @@
 fmt: toolchain ## Format the code
 	$(CARGO) fmt --all
 
-.PHONY: fmt-check
-fmt-check: toolchain ## Check the format
-	$(CARGO) fmt --all --check
-
 .PHONY: lint
-lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run actionlint on the workflows, shellcheck and ruff on the scripts, and clippy; warnings are errors
+lint: toolchain tool-actionlint tool-ruff tool-shellcheck ## Run clippy, and the linters of the scripts and workflows
 	@$(WITH_TOOLS) actionlint
 	@$(WITH_TOOLS) shellcheck .ci/run $(MAKE_DIR)/{own-network,pack-plugin,prerequisites,rust-stand-in,zig-cc} \
 		tools/testkit/tools/{elasticsearch,queues,vernemq}/*.sh
 	@$(WITH_TOOLS) ruff check --quiet --no-cache tools/testkit/tools
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
+
+.PHONY: xtask
+xtask: toolchain
+	@echo "building xtask (the first build takes a few minutes)"
+	@$(BUILD) --bin xtask
+
+.PHONY: generate
+generate: xtask ## Write crds/ and the generated pages of docs/reference from the types
+	@$(PROGRAMS)/xtask generate
+
+.PHONY: verify
+verify: xtask tool-helm tool-kubectl ## Check the generated files, the chart, the imports, the rules' tests and the docs' links
+	@$(WITH_TOOLS) $(PROGRAMS)/xtask check
+
+##@+ Further checks
+
+.PHONY: fmt-check
+fmt-check: toolchain ## Check the format
+	$(CARGO) fmt --all --check
 
 .PHONY: doc
 doc: toolchain ## Build the documentation of the crates, warnings are errors
@@ -58,23 +73,6 @@ check-for = rustup --quiet target add $(1) && ZIG=$(ZIG)/ziglang/zig ZIG_TARGET=
 check-other-systems: toolchain $(ZIG) ## Type-check the operator and the plugin for macOS, and the plugin for Windows
 	$(call check-for,aarch64-apple-darwin,aarch64-macos) --package kubectl-mas --package metric-autoscaler
 	$(call check-for,x86_64-pc-windows-gnu,x86_64-windows-gnu) --package kubectl-mas
-
-.PHONY: xtask
-xtask: toolchain
-	@echo "building xtask (the first build takes a few minutes)"
-	@$(BUILD) --bin xtask
-
-.PHONY: generate
-generate: xtask ## Write crds/ and the generated pages of docs/reference from the types
-	@$(PROGRAMS)/xtask generate
-
-.PHONY: verify
-verify: xtask tool-helm tool-kubectl ## Check generated files, the chart, the operator's layers, the rules' tests, and the docs' links and test markers
-	@$(WITH_TOOLS) $(PROGRAMS)/xtask check
-
-.PHONY: presubmit
-presubmit: ## Run the checks and the main suites that need no root
-	@$(EACH); each fmt-check lint doc verify deny test test-extended test-model test-tools test-side-by-side test-membership test-crash-walk
 
 .PHONY: clean
 clean: ## Remove cargo's build output; the cache of servers and tools stays

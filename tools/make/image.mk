@@ -1,6 +1,6 @@
 # The operator image, the previous release, and the install manifest. The Makefile includes this file.
 
-##@ The image, and the install manifest
+##@+ The image, and the install manifest
 
 VERSION := $(shell sed -n '/^\[workspace.package\]/,/^$$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
 # The commit's timestamp. `make previous` overrides it.
@@ -115,10 +115,8 @@ $(CACHE)/previous/$(PREVIOUS): | buildah toolchain $(BUILT)/no_randomness.so
 	@$(CARGO) clean --quiet --workspace --release --target $(RUST_TARGET)
 	@mv $@.new/source/dist/image.tar $@.new/ && mv $@.new $@
 
-.PHONY: test-takeover
-test-takeover: binaries $(CACHE)/previous/$(PREVIOUS) ## Test an upgrade from the previous release and a rollback, with stored objects and in the middle of a leave
-	PREVIOUS_OPERATOR=$(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler \
-		$(SUITE) membership::previous
+test-takeover: $(CACHE)/previous/$(PREVIOUS)
+test-takeover: export PREVIOUS_OPERATOR = $(CACHE)/previous/$(PREVIOUS)/source/$(CONTEXT)/metric-autoscaler
 
 .PHONY: image-reproducible
 image-reproducible: image ## Rebuild the image in a second clone, and compare the digests

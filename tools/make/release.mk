@@ -1,4 +1,4 @@
-##@ Releases: the steps of .github/workflows/release.yaml
+##@+ Releases: the steps of .github/workflows/release.yaml
 
 # The registry for the image and the chart, such as registry.example.com/team. If empty, nodes must import the image
 # from a file.

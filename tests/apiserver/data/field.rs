@@ -3,8 +3,8 @@
 //! One more report needs VictoriaMetrics (<https://github.com/VictoriaMetrics/VictoriaMetrics/issues/3522>), so only
 //! `make test-backends` runs it, as `counted_twice::rates_of_ended_pods`.
 
-use crate::real::backends::store::Backend::{Otlp, RemoteWrite, Scrape};
-use crate::real::backends::{healthy, lost, zero};
+use crate::suites::backends::store::Backend::{Otlp, RemoteWrite, Scrape};
+use crate::suites::backends::{healthy, lost, zero};
 
 /// <https://github.com/micrometer-metrics/micrometer/issues/3207>
 #[tokio::test]

@@ -97,7 +97,7 @@ fn every_example_has_all_its_files_and_a_test() {
     // This example needs real kubelets instead of Prometheus, so `tests/cluster/metrics.rs` tests it.
     let with_nodes = "cpu-and-memory";
     // `tests/cluster/quickstart.rs` runs the quick start.
-    // `real/queues` runs the autoscalers of `queue-systems.md`.
+    // `suites/queues` runs the autoscalers of `queue-systems.md`.
     let others = [with_members, with_nodes, "quickstart", "queue-systems.md", "README.md"];
     let all = tested.into_iter().chain(others).map(str::to_owned).collect();
     assert_eq!(names(&example::directory()), all);

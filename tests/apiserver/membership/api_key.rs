@@ -6,15 +6,15 @@ use autoscaler_testkit::vernemq::Broker;
 use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::json;
 
+use super::crash_case::CrashCase;
 use super::member_cluster::{MemberCluster, TIMEOUT};
-use super::walk::crash_case::CrashCase;
 use crate::operator::Operator;
 
-pub(super) const KEY: &str = "key-of-a-test";
+pub(crate) const KEY: &str = "key-of-a-test";
 
 impl MemberCluster {
     /// Starts an operator that has this credential for the namespace.
-    pub(super) async fn operator_with_credential(&self, name: &str, secret: &str) -> Operator {
+    pub(crate) async fn operator_with_credential(&self, name: &str, secret: &str) -> Operator {
         let directory = self.env.directory.join("credentials");
         std::fs::create_dir_all(&directory).unwrap();
         std::fs::write(directory.join(format!("{}.{name}", self.env.namespace)), secret).unwrap();
@@ -23,7 +23,7 @@ impl MemberCluster {
     }
 
     /// Scales up by one broker, and fails as soon as the join stalls or a broker rejects the key.
-    pub(super) async fn joins_with_the_key(&self, profile: &str, members: u32) {
+    pub(crate) async fn joins_with_the_key(&self, profile: &str, members: u32) {
         let _operator = self.operator_with_credential("vernemq-api-key", KEY).await;
         self.autoscale_by(profile, f64::from(members) * 100.0).await;
         eventually_slowly("the join ends", TIMEOUT, || async {
@@ -59,14 +59,14 @@ async fn add_key(broker: &Broker) {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m22_operator_sends_the_api_key_to_a_new_broker_only_after_the_broker_knows_it() {
     let case = CrashCase::with_a_key().await;
     case.cluster.joins_with_the_key(&case.cluster.env.namespace, 3).await;
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn new_broker_that_rejects_the_api_key_joins_once_the_key_is_added() {
     let case = CrashCase::with_a_key().await;
     let cluster = &case.cluster;

@@ -11,22 +11,22 @@ use kube::api::ListParams;
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use super::crash_case::CrashCase;
 use super::member_cluster::{MemberCluster, TIMEOUT};
-use super::walk::crash_case::CrashCase;
-use super::walk::point::{DELETE, INTEND_DELETE, effect};
+use super::point::{DELETE, INTEND_DELETE, effect};
 use crate::install::manifests::guard;
 use crate::test_env::{Operator, assert_contains};
 
 impl MemberCluster {
     /// Returns the UID of every claim that is not being deleted, by its name.
-    pub(super) async fn claim_uids(&self) -> BTreeMap<String, String> {
+    pub(crate) async fn claim_uids(&self) -> BTreeMap<String, String> {
         let claims = self.claims().list(&ListParams::default()).await.unwrap().into_iter();
         let kept = claims.filter(|claim| claim.metadata.deletion_timestamp.is_none());
         kept.map(|claim| (claim.name_any(), claim.uid().unwrap())).collect()
     }
 
     /// Waits until the status says how to bring members back, and runs that command.
-    pub(super) async fn restore_as_advised(&self) {
+    pub(crate) async fn restore_as_advised(&self) {
         let message = eventually_slowly("the status has a command", TIMEOUT, || async {
             let mut conditions = self.env.status("broker").await.conditions.into_iter();
             let healthy = conditions.find(|it| it.type_ == "MembershipHealthy" && it.message.contains(", run "));
@@ -91,7 +91,7 @@ enum Mistake {
 #[case::dry_run(Mistake::LoweredInADryRun)]
 #[case::no_guard(Mistake::LoweredWithoutTheGuard)]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_claims_outlast_a_mistake_and_the_status_says_how_to_bring_their_members_back(#[case] mistake: Mistake) {
     let (case, operator) = CrashCase::steady("mistake").await;
     let (cluster, env) = (&case.cluster, &case.cluster.env);
@@ -143,7 +143,7 @@ async fn m26_claims_outlast_a_mistake_and_the_status_says_how_to_bring_their_mem
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_retained_claims_need_no_step_in_two_cycles_of_scaling_down_and_up() {
     let (case, _operator) = CrashCase::steady("cycles").await;
     let (cluster, env) = (&case.cluster, &case.cluster.env);
@@ -167,7 +167,7 @@ async fn m26_retained_claims_need_no_step_in_two_cycles_of_scaling_down_and_up()
 /// The user raises the replicas after the operator's last check, or while no operator runs.
 #[rstest]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_claim_stays_once_the_replicas_have_covered_its_ordinal_again(#[values(false, true)] crashes: bool) {
     let (case, mut operator) = CrashCase::steady("covered").await;
     let claims = case.cluster.claim_uids().await;
@@ -189,7 +189,7 @@ async fn m26_claim_stays_once_the_replicas_have_covered_its_ordinal_again(#[valu
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_deletion_that_arrives_after_a_scale_up_is_reported_until_the_pod_has_a_new_claim() {
     let (case, _operator) = CrashCase::steady("late").await;
     let deletion = case.leave_until(DELETE, Side::Before).await;
@@ -205,7 +205,7 @@ async fn m26_deletion_that_arrives_after_a_scale_up_is_reported_until_the_pod_ha
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_claim_that_replaces_the_members_own_is_not_deleted() {
     let (case, _operator) = CrashCase::steady("replaced").await;
     let deletion = case.leave_until(DELETE, Side::Before).await;
@@ -222,7 +222,7 @@ async fn m26_claim_that_replaces_the_members_own_is_not_deleted() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_user_can_keep_the_claim_until_its_deletion_is_stored() {
     let (case, _operator) = CrashCase::steady("kept-late").await;
     let claims = case.cluster.claim_uids().await;
@@ -236,7 +236,7 @@ async fn m26_user_can_keep_the_claim_until_its_deletion_is_stored() {
 /// The role is that of 0.10.0, which may only read claims.
 #[rstest]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m25_without_the_permission_only_a_statefulset_that_deletes_its_claims_scales_down(
     #[values("Retain", "Delete")] when_scaled: &'static str,
 ) {
@@ -271,7 +271,7 @@ async fn m25_without_the_permission_only_a_statefulset_that_deletes_its_claims_s
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m26_rejected_deletion_is_reported_and_repeated() {
     let (case, _operator) = CrashCase::steady("rejected").await;
     let (cluster, env) = (&case.cluster, &case.cluster.env);
@@ -297,7 +297,7 @@ async fn m26_rejected_deletion_is_reported_and_repeated() {
 
 /// A quota lets the StatefulSet create the third claim, but not its pod.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m16_claim_of_a_withdrawn_join_stays_and_serves_the_next_join() {
     let case = CrashCase::new("withdrawn", 2, 15).await;
     let (cluster, env) = (&case.cluster, &case.cluster.env);

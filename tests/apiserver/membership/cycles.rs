@@ -9,9 +9,9 @@ use autoscaler_api::conditions::reason;
 use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::{Value, json};
 
+use super::crash_case::CrashCase;
 use super::member_cluster::{MemberCluster, TIMEOUT};
 use super::probes;
-use super::walk::crash_case::CrashCase;
 use crate::test_env::{Operator, assert_contains};
 
 /// The example's target value, in messages a second for each broker.
@@ -20,7 +20,7 @@ const TARGET: u32 = 4;
 const LONG_COOLDOWN: u32 = 86_400;
 
 /// Returns the example's autoscaler with this cluster's names, and with times that suit a test.
-pub(super) fn example(cluster: &MemberCluster) -> Value {
+pub(crate) fn example(cluster: &MemberCluster) -> Value {
     let namespace = &cluster.env.namespace;
     let example = include_str!("../../../examples/vernemq-publish-rate/autoscaler.yaml")
         .replace(" name: vernemq", " name: broker")
@@ -36,17 +36,17 @@ pub(super) fn example(cluster: &MemberCluster) -> Value {
 }
 
 /// A cluster of one broker with connected clients, and a profile that is named after its namespace.
-pub(super) struct Cycles<'a> {
-    pub(super) cluster: &'a MemberCluster,
+pub(crate) struct Cycles<'a> {
+    pub(crate) cluster: &'a MemberCluster,
     /// Sets the number of messages that are published in a second.
-    pub(super) set_rate: &'a dyn Fn(u32),
+    pub(crate) set_rate: &'a dyn Fn(u32),
     /// The profile's `waitSeconds` for the leaves that finish.
-    pub(super) move_wait: u32,
+    pub(crate) move_wait: u32,
 }
 
 impl Cycles<'_> {
     /// Creates the autoscaler, and takes all steps. Three brokers remain.
-    pub(super) async fn run(&self, autoscaler: &Value) {
+    pub(crate) async fn run(&self, autoscaler: &Value) {
         let operator = self.cluster.env.operator().await;
         self.cluster.env.create(&autoscaler.to_string()).await;
         tokio::select! {
@@ -184,7 +184,7 @@ async fn reconnect_devices(case: &CrashCase) {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn example_keeps_scaling_after_rebalances_and_an_aborted_leave() {
     let case = CrashCase::with_options("cycles", 1, 15, |options| options.probes = probes::example()).await;
     let cluster = &case.cluster;

@@ -28,7 +28,7 @@ const PORT: u16 = 12_379;
 
 impl MemberCluster {
     /// Starts a real etcd cluster. With an `authority`, clients must present a certificate from that CA.
-    pub(super) async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
+    pub(crate) async fn etcd(name: &str, members: u32, when_scaled: &str, authority: Option<&Authority>) -> Self {
         let program = Versions::Tested.locate(Program::Etcd).unwrap();
         let set = |options: &SetOptions<'_>, files: &Path| etcd(options, files, &program, authority).unwrap();
         let cluster = Box::pin(Self::start_with_set(name, 1, when_scaled, set)).await;
@@ -40,7 +40,7 @@ impl MemberCluster {
         cluster
     }
 
-    pub(super) fn writer(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
+    pub(crate) fn writer(&self) -> Writer<impl AsyncFn(&str) -> Option<SocketAddr>> {
         Writer::new("broker", 5, async move |pod: &str| {
             let address = self.kubelet.address(&self.env.namespace, pod)?;
             Some((address, PORT).into())
@@ -48,7 +48,7 @@ impl MemberCluster {
     }
 
     /// Waits for five members and then scales down to three while a client writes. Asserts that no write is lost.
-    pub(super) async fn assert_scale_cycle(&self) -> Vec<Revision> {
+    pub(crate) async fn assert_scale_cycle(&self) -> Vec<Revision> {
         let revisions = Revisions::watch(&self.env.plane, &self.env.namespace, "broker")
             .await
             .unwrap();
@@ -117,7 +117,7 @@ impl MemberCluster {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
     let cluster = MemberCluster::etcd("etcd", 3, "Retain", None).await;
     let _operator = cluster.env.operator().await;
@@ -152,7 +152,7 @@ async fn real_etcd_scales_to_five_and_back_without_losing_writes() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
     let authority = Authority::new().unwrap();
     let cluster = MemberCluster::etcd("etcd-tls", 3, "Delete", Some(&authority)).await;
@@ -182,7 +182,7 @@ async fn real_etcd_with_mutual_tls_scales_once_the_operator_has_certificates() {
 
 /// The first step of the built-in profile commits, so a gate keeps the leave in a phase in which it can be aborted.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn real_etcd_keeps_its_members_after_an_abort_and_its_writes_after_an_operator_crash() {
     let cluster = MemberCluster::etcd("etcd-crash", 5, "Retain", None).await;
     let env = &cluster.env;
@@ -216,7 +216,7 @@ async fn real_etcd_keeps_its_members_after_an_abort_and_its_writes_after_an_oper
 
 /// With only one or two of five members running, etcd cannot list its members, because that needs a majority of three.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m10_real_etcd_is_restored_after_manual_scale_down_to_one() {
     let cluster = MemberCluster::etcd("etcd-one", 5, "Retain", None).await;
     let _operator = cluster.scaled_to_one(500.0).await;
@@ -229,7 +229,7 @@ async fn m10_real_etcd_is_restored_after_manual_scale_down_to_one() {
 
 /// The PVCs were deleted with the pods, so the operator cannot restore the members.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m10_operator_reports_that_it_cannot_restore_the_majority_of_a_real_etcd() {
     let cluster = MemberCluster::etcd("etcd-lost", 3, "Delete", None).await;
     let _operator = cluster.scaled_to_one(300.0).await;

@@ -11,30 +11,30 @@ use super::member_cluster::MemberCluster;
 
 impl MemberCluster {
     /// Returns the name that the VerneMQ broker with this ordinal has in its cluster.
-    pub(super) fn member_name(&self, ordinal: u32) -> String {
+    pub(crate) fn member_name(&self, ordinal: u32) -> String {
         let namespace = &self.env.namespace;
         format!("VerneMQ@broker-{ordinal}.broker.{namespace}.svc.cluster.local")
     }
 
     /// Returns the result of an operation that changes the member count from `from` to `to` and ends as `ended`.
-    pub(super) fn result_text(&self, work: Work, from: u32, to: u32, ended: Ended) -> String {
+    pub(crate) fn result_text(&self, work: Work, from: u32, to: u32, ended: Ended) -> String {
         explain::ended(&self.operation(work, from, to), ended)
     }
 
     /// Returns the result of a successful leave of the highest of `from` members.
-    pub(super) fn left_text(&self, from: u32) -> String {
+    pub(crate) fn left_text(&self, from: u32) -> String {
         self.result_text(Work::Leave(Leave::Verifying), from, from - 1, Ended::Done)
     }
 
     /// Returns the result of a successful join that raises the member count to `to`.
-    pub(super) fn joined_text(&self, to: u32) -> String {
+    pub(crate) fn joined_text(&self, to: u32) -> String {
         self.result_text(Work::Join(Join::Settling), to - 1, to, Ended::Done)
     }
 
     /// Returns the text of `wait` for an operation that changes the member count from `from` to `to`.
     ///
     /// The operation has no repeatable step, so the text of a stalled step advises a restart.
-    pub(super) fn wait_text(&self, from: u32, to: u32, wait: &Wait) -> String {
+    pub(crate) fn wait_text(&self, from: u32, to: u32, wait: &Wait) -> String {
         let work = if to < from {
             Work::Leave(Leave::Gating)
         } else {

@@ -3,14 +3,14 @@
 use autoscaler_api::conditions::reason;
 use serde_json::json;
 
+use super::crash_case::install_profile;
 use super::member_cluster::MemberCluster;
-use super::walk::crash_case::install_profile;
 use crate::test_env::assert_contains;
 
 const REMEDY: &str = "add membership: {profileName: vernemq}";
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m25_brokers_without_membership_scale_only_up_until_the_gate_is_ignored() {
     let cluster = MemberCluster::new("unmanaged", 2).await;
     let env = &cluster.env;
@@ -41,7 +41,7 @@ async fn m25_brokers_without_membership_scale_only_up_until_the_gate_is_ignored(
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m25_copy_of_a_profile_recognizes_its_own_image() {
     let cluster = MemberCluster::new("own-image", 2).await;
     let env = &cluster.env;

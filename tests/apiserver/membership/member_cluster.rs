@@ -1,6 +1,8 @@
 //! A test environment with a StatefulSet of cluster members on its own simulated node.
 
 use std::path::Path;
+use std::sync::LazyLock;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
 use autoscaler_api::MembershipProfile;
@@ -11,45 +13,52 @@ use autoscaler_testkit::recorder::Call;
 use autoscaler_testkit::vernemq::{Broker, TEST};
 use autoscaler_testkit::wait::eventually_slowly;
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
-use kube::api::{Api, Patch, PatchParams, PostParams};
+use k8s_openapi::api::core::v1::{Event, PersistentVolumeClaim, Pod};
+use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::shared::operator_binary;
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// The timeout of every wait. It is long because operations follow the profile's times and the machine may be busy.
-pub(super) const TIMEOUT: Duration = Duration::from_mins(15);
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(15);
+
+/// Limits the number of concurrent clusters. They mostly wait, but more than three saturate a slow core, and the
+/// operator's requests to members then time out.
+static SLOTS: LazyLock<Semaphore> =
+    LazyLock::new(|| Semaphore::new(3 * available_parallelism().map_or(1, usize::from)));
 
 /// The StatefulSet `broker`, its namespace, and the kubelet that runs its pods.
-pub(super) struct MemberCluster {
-    pub(super) env: TestEnv,
-    pub(super) kubelet: Kubelet,
+pub(crate) struct MemberCluster {
+    pub(crate) env: TestEnv,
+    pub(crate) kubelet: Kubelet,
     /// The first ordinal, from `spec.ordinals.start`.
-    pub(super) first: u32,
+    pub(crate) first: u32,
+    _slot: SemaphorePermit<'static>,
 }
 
 impl MemberCluster {
-    pub(super) async fn new(name: &str, members: u32) -> Self {
+    pub(crate) async fn new(name: &str, members: u32) -> Self {
         Self::with_options(name, members, |_| ()).await
     }
 
     /// Starts a cluster without binding the role that membership operations need.
-    pub(super) async fn without_permissions(name: &str, members: u32) -> Self {
+    pub(crate) async fn without_permissions(name: &str, members: u32) -> Self {
         let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, |_| ()).await;
         cluster.env.rights_are_missing();
         cluster
     }
 
     /// Starts a cluster whose StatefulSet options are changed by `customize`.
-    pub(super) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
+    pub(crate) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
         let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, customize).await;
         cluster.grant_permissions().await;
         cluster
     }
 
     /// Starts simulated brokers in this environment, without binding a role.
-    pub(super) async fn brokers(env: TestEnv, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
+    pub(crate) async fn brokers(env: TestEnv, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
         let program = operator_binary().with_file_name("vernemq-double");
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
@@ -67,7 +76,7 @@ impl MemberCluster {
 
     /// Creates the StatefulSet that `set` returns, and waits until its pods are Ready. `set` receives the directory for
     /// the files that the pods would mount.
-    pub(super) async fn start_with_set(
+    pub(crate) async fn start_with_set(
         name: &str,
         members: u32,
         when_scaled: &str,
@@ -82,12 +91,13 @@ impl MemberCluster {
         .await
     }
 
-    pub(super) async fn start_in(
+    pub(crate) async fn start_in(
         env: TestEnv,
         members: u32,
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
+        let slot = SLOTS.acquire().await.unwrap();
         let kubelet = Kubelet::start(&env.plane, &env.namespace).await.unwrap();
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;
@@ -98,18 +108,23 @@ impl MemberCluster {
         let sets: Api<StatefulSet> = Api::namespaced(env.client.clone(), &env.namespace);
         sets.create(&PostParams::default(), &set).await.unwrap();
         let first = u32::try_from(first).unwrap();
-        let cluster = Self { env, kubelet, first };
+        let cluster = Self {
+            env,
+            kubelet,
+            first,
+            _slot: slot,
+        };
         cluster.wait_pods(members).await;
         cluster
     }
 
     /// Binds the namespaced membership role, as `docs/guide/stateful.md` describes.
-    pub(super) async fn grant_permissions(&self) {
+    pub(crate) async fn grant_permissions(&self) {
         self.env.give_rights_to_members().await;
     }
 
     /// Binds the membership role for cluster-scoped resources.
-    pub(super) async fn grant_cluster_permissions(&self) {
+    pub(crate) async fn grant_cluster_permissions(&self) {
         let binding = json!({
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "ClusterRoleBinding",
@@ -123,19 +138,19 @@ impl MemberCluster {
     }
 
     /// Sets the load, and creates an autoscaler with the VerneMQ profile and a target of 100 per member.
-    pub(super) async fn autoscale(&self, load: f64) {
+    pub(crate) async fn autoscale(&self, load: f64) {
         self.autoscale_by("vernemq", load).await;
     }
 
     /// Sets the load, and creates an autoscaler with this profile and a target of 100 per member.
-    pub(super) async fn autoscale_by(&self, profile: &str, load: f64) {
+    pub(crate) async fn autoscale_by(&self, profile: &str, load: f64) {
         self.env.set_load(load).await;
         let more = format!("  membership: {{profileName: {profile}}}\n");
         self.env.autoscale("broker", "StatefulSet", "broker", &more).await;
     }
 
     /// Applies a merge patch to the spec of the profile that is named after the namespace.
-    pub(super) async fn edit_profile(&self, spec: Value) {
+    pub(crate) async fn edit_profile(&self, spec: Value) {
         let profiles: Api<MembershipProfile> = Api::all(self.env.client.clone());
         let patch = Patch::Merge(json!({"spec": spec}));
         profiles
@@ -145,13 +160,13 @@ impl MemberCluster {
     }
 
     /// Sets how long the step `move` of that profile waits after the last client has moved.
-    pub(super) async fn set_move_wait(&self, seconds: u32) {
+    pub(crate) async fn set_move_wait(&self, seconds: u32) {
         self.edit_profile(json!({"moveClients": {"waitSeconds": seconds}}))
             .await;
     }
 
     /// Waits until the pod with this ordinal is not Ready.
-    pub(super) async fn wait_unready(&self, ordinal: u32) {
+    pub(crate) async fn wait_unready(&self, ordinal: u32) {
         let name = format!("broker-{ordinal}");
         eventually_slowly(&format!("{name} is unready"), TIMEOUT, || async {
             let status = self.pods().get(&name).await.unwrap().status.unwrap();
@@ -161,7 +176,7 @@ impl MemberCluster {
     }
 
     /// Closes the `netsplit` gate by reporting a netsplit to Prometheus.
-    pub(super) async fn close_gate(&self) {
+    pub(crate) async fn close_gate(&self) {
         self.set_netsplits(1.0).await;
         let query = format!(
             "sum(increase(vernemq_netsplit_detected{{namespace=\"{}\",pod=~\"broker-[0-9]+\"}}[5m]))",
@@ -170,7 +185,7 @@ impl MemberCluster {
         self.env.prometheus.wait_for(&query, |seen| seen > 0.0).await;
     }
 
-    pub(super) async fn set_netsplits(&self, count: f64) {
+    pub(crate) async fn set_netsplits(&self, count: f64) {
         let series = "vernemq_netsplit_detected{pod=\"broker-0\"}";
         self.env.exporter.set(series, count);
         let query = format!("vernemq_netsplit_detected{{namespace=\"{}\"}}", self.env.namespace);
@@ -181,11 +196,11 @@ impl MemberCluster {
     }
 
     /// Returns the ordinals of the first `count` pods.
-    pub(super) fn ordinals(&self, count: u32) -> std::ops::Range<u32> {
+    pub(crate) fn ordinals(&self, count: u32) -> std::ops::Range<u32> {
         self.first..self.first + count
     }
 
-    pub(super) async fn wait_pods(&self, count: u32) {
+    pub(crate) async fn wait_pods(&self, count: u32) {
         let sets: Api<StatefulSet> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         eventually_slowly(&format!("{count} ready pods"), TIMEOUT, || async {
             let status = sets.get("broker").await.unwrap().status.unwrap_or_default();
@@ -202,7 +217,7 @@ impl MemberCluster {
     }
 
     /// Waits until the container of a pod has restarted and is Ready.
-    pub(super) async fn wait_restarted(&self, ordinal: u32) {
+    pub(crate) async fn wait_restarted(&self, ordinal: u32) {
         let pods: Api<Pod> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         let name = format!("broker-{ordinal}");
         eventually_slowly(&format!("{name} has restarted"), TIMEOUT, || async {
@@ -217,7 +232,7 @@ impl MemberCluster {
     }
 
     /// Waits until every pod lists exactly `count` members, all of them running.
-    pub(super) async fn wait_members(&self, count: u32) {
+    pub(crate) async fn wait_members(&self, count: u32) {
         self.wait_pods(count).await;
         for ordinal in self.ordinals(count) {
             let name = format!("broker-{ordinal}");
@@ -234,7 +249,7 @@ impl MemberCluster {
     }
 
     /// Waits until no operation is in progress.
-    pub(super) async fn wait_steady(&self) {
+    pub(crate) async fn wait_steady(&self) {
         eventually_slowly("no operation is in progress", TIMEOUT, || async {
             let status = self.env.status("broker").await;
             let stable = status.conditions.iter().find(|found| found.type_ == "MembershipStable");
@@ -246,15 +261,15 @@ impl MemberCluster {
         .await;
     }
 
-    pub(super) async fn wait_stable(&self, status: &str, reason: &str) -> String {
+    pub(crate) async fn wait_stable(&self, status: &str, reason: &str) -> String {
         self.wait("MembershipStable", status, reason).await
     }
 
-    pub(super) async fn wait_healthy(&self, status: &str, reason: &str) -> String {
+    pub(crate) async fn wait_healthy(&self, status: &str, reason: &str) -> String {
         self.wait("MembershipHealthy", status, reason).await
     }
 
-    pub(super) async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
+    pub(crate) async fn wait(&self, condition: &str, status: &str, reason: &str) -> String {
         eventually_slowly(&format!("{condition}={status}/{reason}"), TIMEOUT, || async {
             let found = self.env.status("broker").await.conditions;
             let current = found.iter().find(|found| found.type_ == condition);
@@ -265,15 +280,23 @@ impl MemberCluster {
     }
 
     /// Waits until the output of `kubectl describe` contains `part`.
-    pub(super) async fn wait_describe(&self, part: &str) {
+    pub(crate) async fn wait_describe(&self, part: &str) {
         eventually_slowly(&format!("kubectl describe shows: {part}"), TIMEOUT, || async {
+            // kubectl is too expensive for polling, so it runs only once an object has the text.
+            let events: Api<Event> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
+            let own = ListParams::default().fields("involvedObject.kind=MetricAutoscaler");
+            let events = events.list(&own).await.unwrap().items;
+            let stored = json!([self.env.status("broker").await, events]).to_string();
+            if !stored.contains(&part.replace('"', "\\\"")) {
+                return Err(stored);
+            }
             let text = self.describe().await;
             text.contains(part).then_some(()).ok_or(text)
         })
         .await;
     }
 
-    pub(super) async fn describe(&self) -> String {
+    pub(crate) async fn describe(&self) -> String {
         let namespace = &self.env.namespace;
         let described = self
             .env
@@ -284,7 +307,7 @@ impl MemberCluster {
     }
 
     /// Annotates the autoscaler with `kubectl annotate`.
-    pub(super) async fn annotate(&self, annotation: &str) {
+    pub(crate) async fn annotate(&self, annotation: &str) {
         let arguments = [
             "annotate",
             "mas",
@@ -299,20 +322,20 @@ impl MemberCluster {
     }
 
     /// Sets the gates that the autoscaler ignores.
-    pub(super) async fn ignore_gates(&self, gates: &str) {
+    pub(crate) async fn ignore_gates(&self, gates: &str) {
         self.annotate(&format!("metricautoscaler.dev/ignore-gates={gates}"))
             .await;
     }
 
     /// Waits until a gate holds a scale-down, and asserts that the status and a Warning give its remedy and its opt-out.
     /// Panics as soon as a leave begins, or the replica count is not `replicas`.
-    pub(super) async fn wait_held(&self, replicas: u32, gate: &str, remedy: &str) {
+    pub(crate) async fn wait_held(&self, replicas: u32, gate: &str, remedy: &str) {
         let opt_out = format!("add {gate} to the annotation metricautoscaler.dev/ignore-gates");
         eventually_slowly(&format!("the gate {gate} holds a scale-down"), TIMEOUT, || async {
             assert_eq!(self.calls("/cluster/leave"), 0, "a leave has begun");
             assert_eq!(self.env.replicas("StatefulSet", "broker").await, replicas);
             let Some(warning) = self.env.events("broker", "ShrinkHeld").await.pop() else {
-                return Err(self.describe().await);
+                return Err(self.env.status("broker").await.summary.unwrap_or_default());
             };
             assert_eq!(warning.type_.as_deref(), Some("Warning"));
             assert_mentions(&warning.message.unwrap(), &[remedy, &opt_out]);
@@ -323,7 +346,7 @@ impl MemberCluster {
     }
 
     /// Waits until `status.summary` contains all of `parts`.
-    pub(super) async fn wait_summary(&self, parts: &[&str]) {
+    pub(crate) async fn wait_summary(&self, parts: &[&str]) {
         eventually_slowly(&format!("the summary contains {parts:?}"), TIMEOUT, || async {
             let summary = self.env.status("broker").await.summary.unwrap_or_default();
             parts
@@ -336,7 +359,7 @@ impl MemberCluster {
     }
 
     /// Asserts that the current operation is a committed leave at the VerneMQ profile's second step, `hard`.
-    pub(super) async fn assert_committed(&self) {
+    pub(crate) async fn assert_committed(&self) {
         let record = self.env.status("broker").await.operation.unwrap().record;
         let committed = Leave::Draining {
             step: 1,
@@ -346,12 +369,12 @@ impl MemberCluster {
     }
 
     /// Waits until the last operation is a successful leave of the highest of `from` members.
-    pub(super) async fn wait_left(&self, from: u32) {
+    pub(crate) async fn wait_left(&self, from: u32) {
         self.wait_result(&self.left_text(from)).await;
     }
 
     /// Waits until `status.membership.lastResult` contains `part`.
-    pub(super) async fn wait_result(&self, part: &str) {
+    pub(crate) async fn wait_result(&self, part: &str) {
         eventually_slowly(&format!("an operation ends: {part}"), TIMEOUT, || async {
             let status = self.env.status("broker").await;
             let last = status
@@ -364,13 +387,13 @@ impl MemberCluster {
         .await;
     }
 
-    pub(super) async fn finalizers(&self) -> Vec<String> {
+    pub(crate) async fn finalizers(&self) -> Vec<String> {
         let autoscaler = self.env.autoscalers().get("broker").await.unwrap();
         autoscaler.metadata.finalizers.unwrap_or_default()
     }
 
     /// Counts the requests to members whose path contains `part`.
-    pub(super) fn calls(&self, part: &str) -> usize {
+    pub(crate) fn calls(&self, part: &str) -> usize {
         self.kubelet
             .log()
             .calls()
@@ -380,17 +403,17 @@ impl MemberCluster {
     }
 
     /// Returns the recorded calls of operators to members and to the API server, without the test's own calls.
-    pub(super) fn operators_calls(&self) -> Vec<Call> {
+    pub(crate) fn operators_calls(&self) -> Vec<Call> {
         let mut calls = self.kubelet.log().calls();
         calls.retain(|call| call.caller != TEST);
         calls
     }
 
-    pub(super) fn pods(&self) -> Api<Pod> {
+    pub(crate) fn pods(&self) -> Api<Pod> {
         Api::namespaced(self.env.client.clone(), &self.env.namespace)
     }
 
-    pub(super) fn claims(&self) -> Api<PersistentVolumeClaim> {
+    pub(crate) fn claims(&self) -> Api<PersistentVolumeClaim> {
         Api::namespaced(self.env.client.clone(), &self.env.namespace)
     }
 }

@@ -1,41 +1,26 @@
 //! Membership operations on a StatefulSet under the real Kubernetes controllers. The pods run the VerneMQ simulator
 //! unless a module says otherwise, and the operator has only the RBAC permissions of `config/rbac`.
+//!
+//! These are the main paths, which CI runs. `suites/membership` has the faults.
 
-mod api_key;
-mod budget;
+pub(crate) mod api_key;
 mod claims;
-mod committed;
-mod cycles;
-mod disturbed;
-mod elasticsearch;
+pub(crate) mod crash_case;
+pub(crate) mod cycles;
+pub(crate) mod end;
 mod etcd;
 mod expected;
-mod forgotten;
 mod gates;
-mod handover;
-mod installed;
-mod manual;
-mod member_cluster;
-mod midway;
+pub(crate) mod member_cluster;
 mod move_clients;
-mod namespace_deletion;
-mod numbers;
-mod overtaken;
+pub(crate) mod numbers;
 mod panels;
-mod previous;
-mod probes;
+pub(crate) mod point;
+pub(crate) mod probes;
 pub(crate) mod profiles;
-mod pulse;
-mod rabbitmq;
 mod rbac;
 mod rebalance;
-mod resting;
-mod status;
-mod traps;
-mod unready_leaver;
 mod upgraded;
-mod vernemq;
-mod walk;
 
 use autoscaler_api::conditions::reason;
 use autoscaler_core::membership::Wait;
@@ -66,7 +51,7 @@ async fn r32_members_leave_for_a_scheduled_maximum_below_min_replicas_and_join_a
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn five_members_scale_to_three_and_back_one_at_a_time() {
     let cluster = MemberCluster::new("cycle", 5).await;
     let record = Record::start(&cluster).await;
@@ -108,7 +93,7 @@ async fn five_members_scale_to_three_and_back_one_at_a_time() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
     let cluster = MemberCluster::new("load", 3).await;
     cluster.close_gate().await;
@@ -126,7 +111,7 @@ async fn leave_is_aborted_if_the_load_returns_before_the_commit() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_drain() {
     let cluster = MemberCluster::new("person", 3).await;
     let _operator = cluster.env.operator().await;
@@ -158,7 +143,7 @@ async fn m10_status_names_the_member_that_a_manual_scale_down_removed_without_a_
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m14b_missing_permission_is_reported_before_a_leave_with_the_binding_that_grants_it() {
     let cluster = MemberCluster::without_permissions("right", 3).await;
     let _operator = cluster.env.operator().await;

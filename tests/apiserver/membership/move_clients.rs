@@ -4,9 +4,9 @@ use autoscaler_testkit::fault_proxy::Fault;
 use rstest::rstest;
 use serde_json::json;
 
-use super::midway::Disturbance;
-use super::walk::crash_case::CrashCase;
-use super::walk::point::HARD;
+use super::crash_case::CrashCase;
+use super::point::HARD;
+use crate::suites::membership::midway::Disturbance;
 use crate::test_env::Operator;
 
 /// Starts a leave whose member has this many movable clients and one other, and waits until some have been moved.
@@ -27,7 +27,7 @@ async fn moving(clients: u32) -> (CrashCase, Operator) {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_each_movable_client_is_disconnected_before_the_commit_although_the_operator_is_killed() {
     let (case, operator) = moving(20).await;
     case.cluster.env.crash(operator).await;
@@ -47,7 +47,7 @@ async fn m24_each_movable_client_is_disconnected_before_the_commit_although_the_
 
 #[rstest]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_broker_accepts_clients_again_after_an_abort(
     #[values(Disturbance::Load, Disturbance::Pause)] disturbance: Disturbance,
 ) {
@@ -60,7 +60,7 @@ async fn m24_broker_accepts_clients_again_after_an_abort(
 
 /// After the commit, neither a rise nor a missing metric stops the leave, so the summary must not suggest that.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m5_summary_of_a_leave_announces_no_scale_up_and_no_block() {
     let case = CrashCase::new("summary", 3, 15).await;
     let _operator = case.start_committed_leave(2).await;

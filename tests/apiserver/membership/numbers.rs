@@ -38,13 +38,13 @@ const PARTS: [(&str, usize); 4] = [("cycle", 1), ("killed", 5), ("paused", 5), (
 const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(7);
 
 /// The recorded revisions and pod deletions of one StatefulSet.
-pub(super) struct Record {
+pub(crate) struct Record {
     revisions: Revisions,
     ends: PodEnds,
 }
 
 impl Record {
-    pub(super) async fn start(cluster: &MemberCluster) -> Self {
+    pub(crate) async fn start(cluster: &MemberCluster) -> Self {
         let (plane, namespace) = (&cluster.env.plane, &cluster.env.namespace);
         Self {
             revisions: Revisions::watch(plane, namespace, "broker").await.unwrap(),
@@ -53,7 +53,7 @@ impl Record {
     }
 
     /// Returns the rule violations during the run, which the final state would not show.
-    pub(super) fn violations(&self, cluster: &MemberCluster) -> Vec<String> {
+    pub(crate) fn violations(&self, cluster: &MemberCluster) -> Vec<String> {
         broken_rules(
             "broker",
             cluster.first,
@@ -63,7 +63,7 @@ impl Record {
         )
     }
 
-    pub(super) fn measured(&self, cluster: &MemberCluster) -> Measured {
+    pub(crate) fn measured(&self, cluster: &MemberCluster) -> Measured {
         let calls = cluster.operators_calls();
         Measured::from_records(&self.revisions.seen().unwrap(), &calls, &self.ends.seen().unwrap())
     }
@@ -71,11 +71,11 @@ impl Record {
 
 /// Measurements of one or more operations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Measured {
+pub(crate) struct Measured {
     /// The number of points at which an operator was killed or paused.
-    pub(super) points: usize,
+    pub(crate) points: usize,
     /// The number of operations that were aborted without residue.
-    pub(super) aborts: usize,
+    pub(crate) aborts: usize,
     removals: usize,
     /// The number of removals that violated a rule, or that not every survivor had confirmed.
     unproven: usize,
@@ -83,9 +83,9 @@ pub(super) struct Measured {
     /// The most hard leaves that one member received.
     most_commits: usize,
     /// The most repetitions of one repeatable act.
-    pub(super) most_repeats: usize,
+    pub(crate) most_repeats: usize,
     /// The time from the report of a closed gate until the last attempt to commit.
-    pub(super) gate_reaction: SignedDuration,
+    pub(crate) gate_reaction: SignedDuration,
     oldest_member_list: SignedDuration,
     proof_to_patch: SignedDuration,
     agreed_after: SignedDuration,
@@ -145,7 +145,7 @@ impl AddAssign for Measured {
 }
 
 /// Stores the measurements of one test. Prints the table once all tests have reported.
-pub(super) fn record_part(part: &'static str, measured: Measured) {
+pub(crate) fn record_part(part: &'static str, measured: Measured) {
     static REPORTS: Mutex<BTreeMap<&str, Vec<Measured>>> = Mutex::new(BTreeMap::new());
     println!("{part}: {measured:?}");
     let mut reports = REPORTS.lock().unwrap_or_else(PoisonError::into_inner);

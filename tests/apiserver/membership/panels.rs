@@ -6,7 +6,7 @@ use super::member_cluster::MemberCluster;
 use crate::install::manifests::dashboard::{MEMBERS, all_show_something, queries};
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn every_membership_panel_has_data_during_a_pending_leave() {
     let cluster = MemberCluster::new("panels", 3).await;
     cluster.close_gate().await;

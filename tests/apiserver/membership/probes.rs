@@ -9,12 +9,12 @@ use kube::api::{Api, ListParams};
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use super::crash_case::CrashCase;
 use super::member_cluster::{MemberCluster, TIMEOUT};
-use super::walk::crash_case::CrashCase;
 use crate::test_env::{Operator, assert_mentions};
 
 /// Returns the liveness probe of VerneMQ's charts up to 2.0.1.
-pub(super) fn old_charts() -> Value {
+pub(crate) fn old_charts() -> Value {
     json!({"livenessProbe": {
         "httpGet": {"path": "/health", "port": 8888},
         "initialDelaySeconds": 90, "periodSeconds": 10, "timeoutSeconds": 5, "failureThreshold": 3,
@@ -22,12 +22,12 @@ pub(super) fn old_charts() -> Value {
 }
 
 /// Returns the readiness probe of VerneMQ's chart, which passes during a leave.
-pub(super) fn chart_readiness() -> Value {
+pub(crate) fn chart_readiness() -> Value {
     json!({"readinessProbe": {"httpGet": {"path": "/health/ping", "port": 8888}, "initialDelaySeconds": 90}})
 }
 
 /// Returns the probes of the example.
-pub(super) fn example() -> Value {
+pub(crate) fn example() -> Value {
     let workload = include_str!("../../../examples/vernemq-publish-rate/workload.yaml");
     let objects: Vec<Value> = serde_saphyr::from_multiple(workload).unwrap();
     let set = objects.iter().find(|it| it["kind"] == "StatefulSet").unwrap();
@@ -37,7 +37,7 @@ pub(super) fn example() -> Value {
 
 impl MemberCluster {
     /// Returns the reasons of the autoscaler's Warning events.
-    pub(super) async fn warnings(&self) -> Vec<String> {
+    pub(crate) async fn warnings(&self) -> Vec<String> {
         let events: Api<Event> = Api::namespaced(self.env.client.clone(), &self.env.namespace);
         let warnings = ListParams::default().fields("type=Warning,involvedObject.kind=MetricAutoscaler");
         let warnings = events.list(&warnings).await.unwrap().into_iter();
@@ -45,7 +45,7 @@ impl MemberCluster {
     }
 
     /// Returns whether the second broker is Ready, and how often it has restarted.
-    pub(super) async fn leaver(&self) -> (bool, i32) {
+    pub(crate) async fn leaver(&self) -> (bool, i32) {
         let status = self.pods().get("broker-1").await.unwrap().status.unwrap();
         let container = &status.container_statuses.unwrap()[0];
         (container.ready, container.restart_count)
@@ -64,7 +64,7 @@ async fn start(probes: Value) -> (CrashCase, Operator) {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m25_liveness_probe_on_health_blocks_a_scale_down_until_its_gate_is_ignored() {
     let mut probes = old_charts();
     // This leaves a busy machine time for the other steps.
@@ -83,7 +83,7 @@ async fn m25_liveness_probe_on_health_blocks_a_scale_down_until_its_gate_is_igno
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_without_failing_probes_in_the_profile_the_broker_is_killed_and_the_abort_says_so() {
     let mut probes = old_charts();
     probes["livenessProbe"]["periodSeconds"] = json!(1);
@@ -108,7 +108,7 @@ async fn m24_without_failing_probes_in_the_profile_the_broker_is_killed_and_the_
 #[case::briefly(0)]
 #[case::until_missing_replicas_would_be_reported(125)]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_leaver_is_unready_until_an_abort(#[case] seconds: u64) {
     let (case, operator) = start(example()).await;
     let cluster = &case.cluster;
@@ -137,7 +137,7 @@ async fn m24_leaver_is_unready_until_an_abort(#[case] seconds: u64) {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_series_that_ends_with_the_unready_leaver_raises_no_warning() {
     let (case, operator) = start(example()).await;
     let (cluster, env) = (&case.cluster, &case.cluster.env);
@@ -164,7 +164,7 @@ async fn m24_series_that_ends_with_the_unready_leaver_raises_no_warning() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m24_pre_stop_hook_that_leaves_the_cluster_raises_a_warning_before_any_leave() {
     let hook = json!({"exec": {"command": ["/bin/bash", "-c", "vmq-admin cluster leave node=VerneMQ@$HOSTNAME -k"]}});
     let cluster = MemberCluster::new("hook", 2).await;

@@ -12,7 +12,7 @@ use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv, assert_contains};
 
 /// Returns the manifest of the built-in VerneMQ profile.
-pub(super) fn shipped() -> String {
+pub(crate) fn shipped() -> String {
     std::fs::read_to_string(repository().join("config/profiles/vernemq.yaml")).unwrap()
 }
 
@@ -97,7 +97,7 @@ async fn status_write_for_a_changed_or_deleted_profile_logs_no_warning() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_autoscaler() {
     let env = TestEnv::with_profiles("profiles").await;
     let _operator = env.operator().await;
@@ -130,7 +130,7 @@ async fn invalid_profile_field_is_reported_in_the_status_of_both_profile_and_aut
 
 /// The profile is the concatenation of the guide's YAML blocks.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn profile_from_the_guide_is_accepted() {
     let env = TestEnv::with_profiles("written").await;
     let _operator = env.operator().await;
@@ -142,7 +142,7 @@ async fn profile_from_the_guide_is_accepted() {
 
 /// VerneMQ's metrics had no prefix before version 2.0.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn netsplit_gate_matches_old_and_new_vernemq_metric_names() {
     let env = TestEnv::new("netsplits").await;
     let profile: MembershipProfile = serde_saphyr::from_str(&shipped()).unwrap();
@@ -167,7 +167,7 @@ async fn netsplit_gate_matches_old_and_new_vernemq_metric_names() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn every_file_of_the_elasticsearch_example_is_accepted_without_a_warning() {
     let env = TestEnv::new("elasticsearch-files").await;
     for file in ["workload.yaml", "autoscaler.yaml"] {

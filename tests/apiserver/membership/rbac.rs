@@ -18,7 +18,7 @@ use crate::test_env::TestEnv;
 const TIMEOUT: Duration = Duration::from_mins(8);
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn membership_roles_have_no_unused_or_missing_permission() {
     let cluster = MemberCluster::new("member-rights", 2).await;
     cluster.grant_cluster_permissions().await;
@@ -62,7 +62,7 @@ async fn membership_roles_have_no_unused_or_missing_permission() {
 /// When a namespace is deleted, its objects are deleted in any order. If the autoscaler kept its finalizer, the
 /// deletion would never finish.
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m13_finalizer_is_released_when_the_role_binding_is_deleted_first() {
     let cluster = MemberCluster::new("member-namespace", 3).await;
     cluster.grant_cluster_permissions().await;
@@ -81,7 +81,7 @@ async fn m13_finalizer_is_released_when_the_role_binding_is_deleted_first() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m13_status_gives_the_command_that_ends_the_deletion_of_a_namespace() {
     let cluster = MemberCluster::new("member-stuck", 3).await;
     let env = &cluster.env;

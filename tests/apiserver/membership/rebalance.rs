@@ -6,15 +6,15 @@ use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
 use serde_json::json;
 
+use super::crash_case::CrashCase;
 use super::member_cluster::TIMEOUT;
-use super::walk::crash_case::CrashCase;
 use crate::test_env::{TestEnv, assert_contains};
 
 #[rstest]
 #[case::for_the_load(3, 1)]
 #[case::for_a_schedule(1, 3)]
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m23_clients_move_to_the_new_brokers_after_the_last_join(#[case] recommended: u32, #[case] scheduled: u32) {
     let case = CrashCase::new("rebalance", 1, 15).await;
     let cluster = &case.cluster;

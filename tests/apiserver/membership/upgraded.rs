@@ -8,9 +8,9 @@
 use autoscaler_testkit::wait::eventually_slowly;
 use serde_json::json;
 
+use super::crash_case::CrashCase;
 use super::member_cluster::TIMEOUT;
-use super::walk::crash_case::CrashCase;
-use super::walk::point::{HARD, REOPEN, RESIZE};
+use super::point::{HARD, REOPEN, RESIZE};
 use crate::test_env::Operator;
 
 impl CrashCase {
@@ -32,7 +32,7 @@ impl CrashCase {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m9_upgrade_before_the_commit_aborts_the_leave_and_reopens_listeners() {
     let case = CrashCase::new("upgraded", 3, 15).await;
     let operator = case.operator("operator").await;
@@ -49,7 +49,7 @@ async fn m9_upgrade_before_the_commit_aborts_the_leave_and_reopens_listeners() {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-membership"]
+#[ignore = "slow: make test-extended"]
 async fn m9_operator_upgraded_after_the_commit_finishes_the_leave_with_the_stored_steps() {
     let (case, operator) = CrashCase::with_committed_leave("upgraded-late").await;
     let next = case.upgrade(operator).await;

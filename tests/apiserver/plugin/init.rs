@@ -1,5 +1,5 @@
 //! Tests `kubectl mas init` on a real API server, with each workload's past in a real Prometheus.
-//! `real/init` lets its autoscalers scale.
+//! `suites/init` lets its autoscalers scale.
 
 pub(crate) mod workloads;
 

@@ -2,7 +2,7 @@
 //!
 //! For each accepted manifest, the operator and the HPA controller decide once under a high load and once under a low
 //! load, with the same pods and readings. Both get a test StatefulSet as the target, and stabilization windows of 0.
-//! `tests/apiserver/real/side_by_side` compares the windows.
+//! `tests/apiserver/suites/side_by_side` compares the windows.
 
 use std::collections::BTreeMap;
 use std::fs;
