@@ -18,6 +18,8 @@ PROGRAMS := $(BUILT)/debug
 WITH_SERVERS := $(CARGO) build --locked --quiet --package servers && $(PROGRAMS)/fetch-servers
 # $(call threads,N) runs N tests per core, for the suites that wait for servers. Unit tests keep the default of one.
 threads = RUST_TEST_THREADS=$${RUST_TEST_THREADS:-$$($(PROGRAMS)/testkit threads $(1))}
+# The flags with which cargo starts a suite's program.
+RUNNER :=
 # Runs the tests of tests/apiserver that the following arguments select, including the ignored ones.
 SUITE = $(call threads,3) $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver $(RUNNER) -- --include-ignored
 # Relative to this file, because `make previous` runs it in the directory of another version.

@@ -99,15 +99,16 @@ test-oldest: $(OLDEST) tool-helm ## Run the demo and the tests of the default in
 ##@+ The modules of tests/apiserver/suites (FILTER=name runs a part of one)
 
 SUITES := backends crash-walk elasticsearch init integrations membership queues rabbitmq side-by-side takeover vernemq
-# Selects the tests of the suite that is being made.
-MODULE = $(or $(FILTER),suites::$(subst -,_,$(@:test-%=%))::)
+# Selects the suite that is being made, or the tests of FILTER outside the other suites.
+MODULE = $(if $(FILTER),$(FILTER) $(foreach other,$(filter-out $(@:test-%=%),$(SUITES) reaction),--skip $(call module,$(other))),$(call module,$(@:test-%=%)))
+module = suites::$(subst -,_,$(1))::
 
 .PHONY: $(addprefix test-,$(SUITES))
 $(addprefix test-,$(SUITES)): binaries
 
 # The filter also selects the main paths in tests/apiserver/membership.
 test-membership: tool-helm ## Test members that leave and join, with the real Kubernetes controllers
-	$(SUITE) $(or $(FILTER),membership::)
+	$(SUITE) $(if $(FILTER),$(MODULE),membership::)
 
 test-crash-walk: ## Kill or pause the operator at every action of a membership operation (CRASH_WALK=short runs a subset)
 	$(SUITE) $(MODULE)
@@ -129,7 +130,7 @@ VERNEMQ ?=
 test-vernemq: ## Test real VerneMQ with real clients, and the simulator's contract (VERNEMQ=DIR)
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
-	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture $(MODULE)
+	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 4 $(MODULE)
 
 test-backends: ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
 	@$(PROGRAMS)/testkit binaries backends

@@ -87,7 +87,7 @@ fn every_example_has_all_its_files_and_a_test() {
             "{case}"
         );
     }
-    // This example uses a kubelet metric, and `membership/elasticsearch.rs` tests it.
+    // This example uses a kubelet metric, and `suites/elasticsearch.rs` tests it.
     let with_members = "elasticsearch";
     let own = ["README.md", "autoscaler.yaml", "workload.yaml"];
     assert_eq!(
@@ -275,7 +275,7 @@ async fn etcd_example_reads_the_sent_bytes() {
     check_example(example, exported, expectation).await;
 }
 
-/// The pods in this test do not run RabbitMQ, so only the query is checked. `membership/rabbitmq.rs` tests the scaling.
+/// The pods in this test do not run RabbitMQ, so only the query is checked. `suites/rabbitmq.rs` tests the scaling.
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn rabbitmq_example_reads_the_received_messages() {

@@ -240,7 +240,7 @@ async fn m26_user_can_keep_the_claim_until_its_deletion_is_stored() {
 async fn m25_without_the_permission_only_a_statefulset_that_deletes_its_claims_scales_down(
     #[values("Retain", "Delete")] when_scaled: &'static str,
 ) {
-    let env = crate::test_env::TestEnv::with_profiles("no-right").await;
+    let env = crate::test_env::TestEnv::with_profiles("no-right");
     let cluster = MemberCluster::brokers(env, 3, |options| options.when_scaled = when_scaled).await;
     let role = "kubectl create role old --verb=get,list,patch --resource=pods,pdb,metricautoscalers
         kubectl create role claims --verb=get --resource=persistentvolumeclaims

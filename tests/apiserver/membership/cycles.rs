@@ -1,5 +1,5 @@
 //! The VerneMQ example's autoscaler and probes through several cycles, in which each step meets the state that the
-//! earlier ones have left. `vernemq/cycles.rs` takes the same steps with real brokers.
+//! earlier ones have left. `suites/vernemq/cycles.rs` takes the same steps with real brokers.
 
 use std::cell::Cell;
 use std::time::Duration;

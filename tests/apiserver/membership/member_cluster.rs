@@ -45,20 +45,24 @@ impl MemberCluster {
 
     /// Starts a cluster without binding the role that membership operations need.
     pub(crate) async fn without_permissions(name: &str, members: u32) -> Self {
-        let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, |_| ()).await;
+        let cluster = Self::brokers(TestEnv::with_profiles(name), members, |_| ()).await;
         cluster.env.rights_are_missing();
         cluster
     }
 
     /// Starts a cluster whose StatefulSet options are changed by `customize`.
     pub(crate) async fn with_options(name: &str, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
-        let cluster = Self::brokers(TestEnv::with_profiles(name).await, members, customize).await;
+        let cluster = Self::brokers(TestEnv::with_profiles(name), members, customize).await;
         cluster.grant_permissions().await;
         cluster
     }
 
     /// Starts simulated brokers in this environment, without binding a role.
-    pub(crate) async fn brokers(env: TestEnv, members: u32, customize: impl Fn(&mut SetOptions<'_>)) -> Self {
+    pub(crate) async fn brokers(
+        env: impl Future<Output = TestEnv>,
+        members: u32,
+        customize: impl Fn(&mut SetOptions<'_>),
+    ) -> Self {
         let program = operator_binary().with_file_name("vernemq-double");
         let set = |options: &SetOptions<'_>, _: &Path| {
             let mut options = options.clone();
@@ -82,22 +86,18 @@ impl MemberCluster {
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
-        Box::pin(Self::start_in(
-            TestEnv::with_profiles(name).await,
-            members,
-            when_scaled,
-            set,
-        ))
-        .await
+        Box::pin(Self::start_in(TestEnv::with_profiles(name), members, when_scaled, set)).await
     }
 
+    /// Creates the environment only once the cluster has a slot, because Prometheus scrapes every environment.
     pub(crate) async fn start_in(
-        env: TestEnv,
+        env: impl Future<Output = TestEnv>,
         members: u32,
         when_scaled: &str,
         set: impl Fn(&SetOptions<'_>, &Path) -> Value,
     ) -> Self {
         let slot = SLOTS.acquire().await.unwrap();
+        let env = Box::pin(env).await;
         let kubelet = Kubelet::start(&env.plane, &env.namespace).await.unwrap();
         let mut options = SetOptions::new("broker", &env.namespace, kubelet.node(), members);
         options.when_scaled = when_scaled;

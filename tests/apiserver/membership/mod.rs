@@ -1,7 +1,7 @@
 //! Membership operations on a StatefulSet under the real Kubernetes controllers. The pods run the VerneMQ simulator
 //! unless a module says otherwise, and the operator has only the RBAC permissions of `config/rbac`.
 //!
-//! These are the main paths, which CI runs. `suites/membership` has the faults.
+//! CI runs these tests, but not those of `suites/membership`.
 
 pub(crate) mod api_key;
 mod claims;

@@ -1,6 +1,6 @@
 //! Measures the guarantees of membership operations. `make bench OF=membership`
 //! prints them as one table, and fails if one is violated. The data comes from a cycle from 5 members to 3 and back,
-//! the crash walk (`walk.rs`), and aborted operations (`midway.rs`).
+//! the crash walk (`suites/crash_walk.rs`), and aborted operations (`suites/membership/midway.rs`).
 //!
 //! No number is self-reported by the operator. Proxies in front of the members and the API server record the calls
 //! (`tools/testkit/src/recorder.rs`), and watches record revisions and pod deletions

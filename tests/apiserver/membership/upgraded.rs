@@ -1,6 +1,6 @@
 //! The operator is upgraded during a leave. The old process gets SIGTERM, the profile's steps are renamed, and a new
 //! process starts. The operation must keep its original steps, which are stored in the status. Both processes run the
-//! same binary; `previous.rs` uses two versions.
+//! same binary; `suites/takeover.rs` uses two versions.
 //!
 //! A version that cannot decode the stored operation is covered only by the operator's unit tests, in
 //! `crates/operator/src/membership/tests`.

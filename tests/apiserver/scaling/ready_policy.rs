@@ -1,4 +1,4 @@
-//! `spec.readyPolicy`. `integrations/helm.rs` tests its effect on a release.
+//! `spec.readyPolicy`. `suites/integrations/helm.rs` tests its effect on a release.
 
 use autoscaler_api::KIND;
 use rstest::rstest;

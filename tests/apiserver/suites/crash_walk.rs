@@ -12,9 +12,9 @@
 //! invalid and is repeated with twice the time.
 //!
 //! The rules of a leave are checked against every revision of the StatefulSet and the recorded calls, and the whole
-//! final state is compared (`membership/end.rs`). Three members leave each cluster, each with different interruption points. Two
-//! operators are killed per leave: one in its first half and one in its second. `other_operations.rs` covers joins,
-//! withdrawals, aborts and forgetting.
+//! final state is compared (`membership/end.rs`). Three members leave each cluster, each with different interruption
+//! points. Two operators are killed per leave: one in its first half and one in its second. `other_operations.rs` covers
+//! joins, withdrawals, aborts and forgetting.
 
 mod cut;
 mod other_operations;

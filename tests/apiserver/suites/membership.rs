@@ -1,4 +1,4 @@
-//! Membership operations under faults and in rare states. `crate::membership` has the main paths and the fixtures.
+//! Membership operations under faults and in rare states. `crate::membership` has the main paths.
 
 mod budget;
 mod committed;

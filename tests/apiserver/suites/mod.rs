@@ -1,4 +1,5 @@
-//! The suites that take long or need further programs. `make test-NAME` runs the module of that name.
+//! The suites that take long or need further programs. Each has a make target: `test-crash-walk` runs `crash_walk`,
+//! and so on. `reaction` is a benchmark.
 
 pub(crate) mod backends;
 mod crash_walk;

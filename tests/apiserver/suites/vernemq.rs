@@ -118,7 +118,7 @@ impl Brokers {
             }
             set
         };
-        let cluster = Box::pin(MemberCluster::start_in(env, count, "Retain", set)).await;
+        let cluster = Box::pin(MemberCluster::start_in(async { env }, count, "Retain", set)).await;
         cluster.grant_permissions().await;
         let brokers = Self { cluster, release };
         brokers.wait_members(count).await;

@@ -37,11 +37,7 @@ impl Listener {
     where
         H: Fn(TcpStream) -> BoxFuture<'static, ()> + Send + Sync + 'static,
     {
-        let socket = (0..16).find_map(|_| std::net::TcpListener::bind(free_address()).ok());
-        Self::over(
-            socket.expect("one of sixteen free loopback ports can be bound"),
-            handler,
-        )
+        Self::start_on(free_address(), handler).expect("a free loopback port can be bound")
     }
 
     /// Starts a listener on the given address, such as a pod's.

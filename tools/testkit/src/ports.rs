@@ -5,9 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
+
+use tokio::net::TcpSocket;
 
 const FIRST: u16 = 15_000;
 const COUNT: u16 = 15_000;
@@ -32,7 +35,15 @@ fn next_if_free() -> Option<SocketAddr> {
     let step = NEXT.fetch_add(1, Ordering::Relaxed) % u64::from(COUNT);
     let offset = u16::try_from(step).expect("the remainder of a u16");
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, FIRST + offset));
-    (reserve(address.port()) && TcpListener::bind(address).is_ok()).then_some(address)
+    (reserve(address.port()) && try_bind(address).is_ok()).then_some(address)
+}
+
+/// Binds without listening. A child that another thread forks meanwhile holds the socket until its `exec`, and a
+/// listening one would block the port for that time.
+fn try_bind(address: SocketAddr) -> io::Result<()> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)
 }
 
 /// Reserves the block of a port until this process exits, and returns whether that succeeded. The lock is a UDP socket
@@ -59,6 +70,13 @@ mod tests {
         ports.sort_unstable();
         ports.dedup();
         assert_eq!(ports.len(), 100);
+    }
+
+    #[test]
+    fn port_with_a_listener_is_not_free() {
+        let address = free_address();
+        let _listener = std::net::TcpListener::bind(address).unwrap();
+        assert!(try_bind(address).is_err());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `/metrics` shows the results of queries only once monitoring is turned on. `integrations/helm.rs` tests the chart.
+//! `/metrics` shows the results of queries only once monitoring is turned on. `suites/integrations/helm.rs` tests the chart.
 
 use std::fs;
 use std::path::Path;

@@ -19,7 +19,7 @@ async fn m13_namespace_is_deleted_during_a_leave_with_no_option_set(#[case] inst
         let upgrade = "helm upgrade metric-autoscaler config/chart -n metric-autoscaler --reuse-values";
         run(plane, upgrade).await;
     }
-    let cluster = MemberCluster::brokers(installer.env_on(plane, "doomed").await, 3, |_| ()).await;
+    let cluster = MemberCluster::brokers(installer.env_on(plane, "doomed"), 3, |_| ()).await;
     let env = &cluster.env;
     // The operator's account is in another namespace, and has the binding of the installed one.
     let mut home = installer.env_on(plane, "home").await;

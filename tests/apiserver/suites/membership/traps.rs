@@ -1,6 +1,4 @@
 //! The two pitfalls described in `profiles.md` on real etcd, and a manual scale-down for comparison.
-//!
-//! Tests run in name order. These are kept apart from `etcd.rs` because two cores cannot run six etcd clusters at once.
 
 use autoscaler_api::conditions::reason;
 use autoscaler_testkit::process::Signal;

@@ -88,7 +88,7 @@ async fn m5_unready_leaver_is_kept_only_for_a_load_that_returns(
     };
     env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
         .await;
-    let cluster = MemberCluster::brokers(env, 2, |options| options.probes = probes::example()).await;
+    let cluster = MemberCluster::brokers(async { env }, 2, |options| options.probes = probes::example()).await;
     let env = &cluster.env;
     cluster.grant_permissions().await;
     install_profile(&cluster, 15).await;
@@ -135,7 +135,7 @@ async fn m5_unready_leaver_is_kept_only_for_a_load_that_returns(
 #[tokio::test]
 #[ignore = "slow: make test-membership"]
 async fn m5_summary_does_not_name_a_window_that_restarts_during_a_leave() {
-    let env = TestEnv::with_profiles("leaving").await;
+    let env = TestEnv::with_profiles("leaving");
     let cluster = MemberCluster::brokers(env, 2, |options| options.probes = probes::example()).await;
     let env = &cluster.env;
     cluster.grant_permissions().await;

@@ -140,7 +140,7 @@ async fn examples_cooldown_lock_and_leave_survive_an_upgrade_and_a_rollback(
     env.watches_profiles = true;
     switch_crd(&env, &previous_crd).await;
     let current = std::mem::replace(&mut env.program, previous.clone());
-    let cluster = MemberCluster::brokers(env, 3, |options| options.when_scaled = "Delete").await;
+    let cluster = MemberCluster::brokers(async { env }, 3, |options| options.when_scaled = "Delete").await;
     cluster.grant_permissions().await;
     let mut case = CrashCase::from_cluster(cluster, 3, 15).await;
 

@@ -47,7 +47,7 @@ where
     Written: Future<Output = kube::Result<()>>,
 {
     let objects = watcher(Api::<K>::all(client.clone()), watcher::Config::default().fields(fields));
-    let is_rejected = |error: &kube::Error| matches!(error, kube::Error::Api(it) if matches!(it.code, 404 | 409));
+    let is_rejected = |error: &kube::Error| matches!(error, kube::Error::Api(it) if matches!(it.code, 400..429));
     let settle = |object: watcher::Result<K>| async {
         let Ok(object) = object else {
             return sleep(RETRY_DELAY * 10).await;

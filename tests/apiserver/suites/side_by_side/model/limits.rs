@@ -116,16 +116,16 @@ pub(super) mod float {
         reason = "the HPA uses the same lossy conversions"
     )]
 
-    pub(in crate::suites::side_by_side::model) const fn from(number: i64) -> f64 {
+    pub(crate) const fn from(number: i64) -> f64 {
         number as f64
     }
 
     /// Saturates where the HPA does, at the largest `int32`.
-    pub(in crate::suites::side_by_side::model) fn ceil(number: f64) -> i64 {
+    pub(crate) fn ceil(number: f64) -> i64 {
         (number.ceil() as i64).min(i64::from(i32::MAX))
     }
 
-    pub(in crate::suites::side_by_side::model) const fn truncate(number: f64) -> i64 {
+    pub(crate) const fn truncate(number: f64) -> i64 {
         number as i64
     }
 }
