@@ -265,6 +265,9 @@ impl Cluster {
             Ended::Overtaken if is_leave && is_that_pod && residue && self.ordinals().contains(&at) => {
                 self.record_violation(Wrong::ShutOut);
             }
+            // The user has added a pod and is removing it again. Stale lists can show it as a member, so the operator must
+            // assume that it holds data.
+            Ended::Overtaken if pod.is_some() && !is_that_pod && !self.ordinals().contains(&at) => {}
             // The user may abandon the operation by deleting the autoscaler, and then handles the rest.
             Ended::Overtaken if !self.is_member(at) && self.stop != Some(Stop::Deleted) => {
                 self.record_violation(Wrong::LeftAlone);
