@@ -52,13 +52,13 @@ test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver,
 
 # The skipped tests have their own targets.
 .PHONY: test-extended
-test-extended: binaries test-programs tool-helm ## Run the tests that `make test` ignores because they are slow or need more programs (FILTER=name)
+test-extended: binaries test-programs ## Run the tests that `make test` ignores because they are slow or need more programs (FILTER=name)
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
 	code=0; $(call threads,2) $(CARGO) test --locked --workspace $(addprefix --exclude=,acceptance model autoscaler-testkit vernemq-double) \
 		--tests --no-fail-fast -- --ignored --skip shared_inputs $(FILTER) || code=1; \
-	$(call threads,6) $(WITH_TOOLS) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast \
-		-- --ignored --skip suites:: --skip shared_inputs --skip ::time_of_ $(FILTER) && exit $$code
+	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast \
+		-- --ignored --skip suites:: --skip shared_inputs --skip ::time_of_ --skip case_2_chart $(FILTER) && exit $$code
 
 # Optimized, because the model check visits millions of states.
 .PHONY: test-model
@@ -154,7 +154,7 @@ test-integrations: RUNNER = $(OWN_NETWORK)
 test-integrations: tool-helm ## Run the operator beside real KEDA, Flagger, Argo Rollouts, Argo CD and Helm (Linux, micromamba; FILTER=integrations::keda)
 	@$(call packages,ip git,iproute2 git)
 	@$(PROGRAMS)/testkit binaries integrations
-	$(SUITE) --nocapture --test-threads 3 --skip self_heal_numbers:: $(MODULE)
+	$(SUITE) --nocapture --test-threads 3 --skip self_heal_numbers:: $(MODULE) $(if $(FILTER),,install::defaults::)
 
 test-side-by-side: ## Compare each decision with that of the real HPA controller (SIDE_BY_SIDE_SEED=n)
 	@# The output has the counts of differences, so it is shown even on success.

@@ -197,7 +197,7 @@ fn cpu() -> Value {
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn administrator_needs_no_grant_for_the_readme_the_quick_start_or_an_example(#[case] installer: Installer) {
@@ -223,7 +223,7 @@ async fn administrator_needs_no_grant_for_the_readme_the_quick_start_or_an_examp
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn definitions_and_namespace_are_annotated_against_pruning(#[case] installer: Installer) {

@@ -9,7 +9,7 @@ use crate::test_env::{DEADLINE, assert_contains};
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn m26_operator_may_delete_only_the_claim_of_a_higher_ordinal_by_its_uid(#[case] installer: Installer) {

@@ -51,7 +51,7 @@ async fn wait_effective_mode(env: &TestEnv, name: &str, mode: &str) {
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn m12_no_write_of_a_user_removes_members_until_the_autoscaler_allows_it(#[case] installer: Installer) {
@@ -116,7 +116,7 @@ async fn m12_no_write_of_a_user_removes_members_until_the_autoscaler_allows_it(#
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn m12_guard_covers_only_members_that_are_active_or_paused(#[case] installer: Installer) {

@@ -21,7 +21,7 @@ async fn count_policies(plane: &autoscaler_testkit::plane::ControlPlane) -> usiz
 #[rstest]
 #[ignore = "slow: make test-extended"]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn m12_guard_blocks_nothing_without_the_crds_and_a_namespaced_installation_has_no_policy(

@@ -36,7 +36,7 @@ fn with_foreign_query(env: &TestEnv) -> Value {
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn every_field_that_holds_a_query_needs_the_grant(#[case] installer: Installer) {
@@ -88,7 +88,7 @@ async fn every_field_that_holds_a_query_needs_the_grant(#[case] installer: Insta
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn existing_query_needs_the_grant_to_read_other_series(#[case] installer: Installer) {
@@ -139,7 +139,7 @@ async fn existing_query_needs_the_grant_to_read_other_series(#[case] installer: 
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn team_without_the_grant_scales_on_cpu_and_pauses_tunes_or_removes_what_it_has(#[case] installer: Installer) {
@@ -194,7 +194,7 @@ async fn team_without_the_grant_scales_on_cpu_and_pauses_tunes_or_removes_what_i
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn command_in_the_refusal_grants_queries_to_that_user_only(#[case] installer: Installer) {
@@ -221,7 +221,7 @@ async fn command_in_the_refusal_grants_queries_to_that_user_only(#[case] install
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn one_binding_or_chart_value_grants_queries_to_groups_and_service_accounts(#[case] installer: Installer) {

@@ -20,7 +20,7 @@ fn rule(group: &str, resource: &str, verb: &str) -> Value {
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn role_edit_autoscales_only_the_kinds_that_it_may_scale(#[case] installer: Installer) {
@@ -50,7 +50,7 @@ async fn role_edit_autoscales_only_the_kinds_that_it_may_scale(#[case] installer
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn patch_or_update_of_the_target_or_its_scale_suffices_with_any_plural(#[case] installer: Installer) {
@@ -94,7 +94,7 @@ async fn patch_or_update_of_the_target_or_its_scale_suffices_with_any_plural(#[c
 
 #[rstest]
 #[case::manifests(Installer::Manifests)]
-#[ignore = "needs Helm: make test-extended"]
+#[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]
 #[tokio::test]
 async fn user_who_may_not_scale_the_target_can_only_pause_label_or_delete_its_autoscaler(#[case] installer: Installer) {
