@@ -130,7 +130,7 @@ VERNEMQ ?=
 test-vernemq: ## Test real VerneMQ with real clients, and the simulator's contract (VERNEMQ=DIR)
 	@test -x '$(VERNEMQ)/bin/vernemq' || { echo "VERNEMQ must name the directory of a VerneMQ release, with bin/vernemq in it" >&2; exit 1; }
 	$(if $(FILTER),,$(PROGRAMS)/vernemq-double verify '$(VERNEMQ)')
-	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 4 $(MODULE)
+	VERNEMQ='$(abspath $(VERNEMQ))' $(SUITE) --nocapture --test-threads 6 $(MODULE)
 
 test-backends: ## Test late, sparse and lost data on real Prometheus, VictoriaMetrics, Thanos and prometheus-adapter (FILTER=lost::, FILTER=/Otlp)
 	@$(PROGRAMS)/testkit binaries backends

@@ -44,11 +44,9 @@ enum Pods {
     WithClaims,
     /// The pods have volume claims, and the example's probes, so they become Ready only after 90 seconds.
     LikeTheGuide,
-    /// The same without that delay at their first start.
+    /// The same with no delay at their first start, and a longer one after a restart. On a slow machine, a broker that
+    /// has left takes over 90 seconds to start again, and would be Ready before it confirms that it serves no clients (M2).
     WithExampleProbes,
-    /// The same with a longer delay after a restart. Beside many other tests, a broker that has left takes more than 90
-    /// seconds to start again, and would be Ready before it has confirmed that it serves no clients (M2).
-    WithLongReadinessDelay,
     WithOldLivenessProbe,
     WithChartReadinessProbe,
     /// The chart's defaults, and a preStop hook that leaves the cluster.
@@ -86,8 +84,8 @@ impl Brokers {
             (options.has_claims, options.ready_after) = (![Pods::WithoutClaims, Pods::WithHook].contains(&pods), 90);
             options.flags.push(format!("--auth-mode={auth_mode}"));
             options.probes = match pods {
-                Pods::LikeTheGuide | Pods::WithExampleProbes => crate::membership::probes::example(),
-                Pods::WithLongReadinessDelay => {
+                Pods::LikeTheGuide => crate::membership::probes::example(),
+                Pods::WithExampleProbes => {
                     let mut probes = crate::membership::probes::example();
                     probes["readinessProbe"]["initialDelaySeconds"] = json!(600);
                     probes["livenessProbe"]["initialDelaySeconds"] = json!(600);

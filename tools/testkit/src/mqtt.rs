@@ -97,7 +97,8 @@ impl Client {
     }
 
     fn number(&mut self) -> [u8; 2] {
-        self.last += 1;
+        // Zero is not a valid packet identifier.
+        self.last = self.last.checked_add(1).unwrap_or(1);
         self.last.to_be_bytes()
     }
 

@@ -13,7 +13,7 @@ const CLIENTS: u32 = 1500;
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
 async fn m5_leaver_that_is_no_longer_scraped_does_not_abort_its_leave() {
-    let brokers = Brokers::start_with(2, "noauth", Pods::WithLongReadinessDelay).await;
+    let brokers = Brokers::start_with(2, "noauth", Pods::WithExampleProbes).await;
     let (cluster, env) = (&brokers.cluster, &brokers.cluster.env);
     let devices = Devices::new("device");
     devices.traffic().endpoints = vec![brokers.address(0)];

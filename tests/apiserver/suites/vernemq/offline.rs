@@ -18,7 +18,7 @@ const REMEDY: &str = "wait until its offline sessions get fewer messages";
 const CONNECTED: u32 = 200;
 
 async fn two_brokers() -> Brokers {
-    Brokers::start_with(2, "noauth", Pods::WithLongReadinessDelay).await
+    Brokers::start_with(2, "noauth", Pods::WithExampleProbes).await
 }
 
 /// Connects clients to the second broker, beside this many offline sessions, and publishes to them.

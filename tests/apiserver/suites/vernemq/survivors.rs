@@ -84,14 +84,15 @@ async fn measure(brokers: &Brokers, samples: &Mutex<Vec<Vec<[u64; 2]>>>) {
     }
 }
 
-/// Both brokers together are at 85 % of the target value before the leave.
+/// Both brokers together are at 85 % of the target value before the leave. Twice the messages would cost them only a
+/// third more CPU, which is at the edge of the tolerance.
 #[rstest]
 #[case::cpu("cpu", false)]
 #[case::memory("memory", false)]
-#[case::doubled_load("cpu", true)]
+#[case::tripled_load("cpu", true)]
 #[tokio::test]
 #[ignore = "needs VerneMQ: make test-vernemq"]
-async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &str, #[case] doubles: bool) {
+async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &str, #[case] triples: bool) {
     let plane = &own_plane().await;
     let samples = Arc::new(Mutex::new(Vec::<Vec<[u64; 2]>>::new()));
     let served = samples.clone();
@@ -114,12 +115,14 @@ async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &st
     brokers.wait_subscriptions(0, CLIENTS).await;
     let _publisher = devices.start_publisher(brokers.address(1), CLIENTS, PER_SECOND).await;
     let leave = async {
-        let steady = eventually_slowly("the connects have left the samples", TIMEOUT, || async {
-            samples.lock().unwrap().get(2).cloned()
+        // The first sample includes the connects, and each varies by a quarter beside other work.
+        let steady = eventually_slowly("four samples of the steady load", TIMEOUT, || async {
+            samples.lock().unwrap().get(1..5).map(<[_]>::concat)
         })
         .await;
         let (index, unit) = if resource == "cpu" { (0, "m") } else { (1, "") };
-        let target = format!("{}{unit}", (steady[0][index] + steady[1][index]) * 100 / 85);
+        let mean = steady.iter().map(|broker| broker[index]).sum::<u64>() / 4;
+        let target = format!("{}{unit}", mean * 100 / 85);
         let metric = json!({"resource": {"name": resource, "target": {"averageValue": target}}});
         let spec = json!({
             "intervalSeconds": 15, "maxReplicas": 2, "metrics": [metric], "membership": {"profileName": "vernemq"},
@@ -127,15 +130,15 @@ async fn m5_only_more_load_aborts_a_leave_on_cpu_or_memory(#[case] resource: &st
         let _operator = env.operator().await;
         env.create(&env.beta("StatefulSet", "broker", spec)).await;
         cluster.wait_unready(1).await;
-        if doubles {
-            devices.traffic().per_second = 2 * PER_SECOND;
+        if triples {
+            devices.traffic().per_second = 3 * PER_SECOND;
         }
         let has_committed = commits(&brokers).await;
         println!(
-            "{resource}, target {target}, doubled: {doubles}: {:?}",
+            "{resource}, target {target}, tripled: {triples}: {:?}",
             samples.lock().unwrap()
         );
-        assert_eq!(has_committed, !doubles, "{}", cluster.describe().await);
+        assert_eq!(has_committed, !triples, "{}", cluster.describe().await);
         if has_committed {
             cluster.wait_left(2).await;
         }
