@@ -12,12 +12,12 @@ use std::time::Duration;
 use std::{env, fs};
 
 use autoscaler_core::{Cause, Measured, Reading, Replicas, WhenMissing, WhenNan};
-use autoscaler_promql::{ProbeContext, Prometheus, SourceConfig, Workload};
+use autoscaler_promql::{PodNames, ProbeContext, Prometheus, SourceConfig, Workload};
 use autoscaler_testkit::prometheus::{Prometheus as Server, PrometheusOptions};
 use futures::{StreamExt, stream};
 use jiff::SignedDuration;
-use scenario::scenario::{Entry, Metric, Scenario};
-use scenario::{Probes, time};
+use scenario::spec::Metric;
+use scenario::{Probes, Scenario, time};
 use tokio::time::Instant;
 
 use time_machine::TimeMachine;
@@ -98,17 +98,8 @@ async fn server() -> Server {
 /// Returns all scenarios that have series.
 fn scenarios() -> Vec<Loaded> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
-    let mut files = Vec::new();
-    for topic in fs::read_dir(&directory).unwrap() {
-        let topic = topic.unwrap().path();
-        if topic.is_dir() {
-            files.extend(fs::read_dir(topic).unwrap().map(|file| file.unwrap().path()));
-        }
-    }
-    files.retain(|file| file.extension().is_some_and(|extension| extension == "scale"));
-    files.sort();
     let mut all: Vec<Loaded> = Vec::new();
-    for file in files {
+    for file in scenario::suite::files(&directory).unwrap() {
         let scenarios = scenario::parse(&fs::read_to_string(&file).unwrap()).unwrap();
         for scenario in scenarios.into_iter().filter(|scenario| !scenario.series.is_empty()) {
             let days = i32::try_from(all.len()).unwrap();
@@ -124,11 +115,10 @@ fn scenarios() -> Vec<Loaded> {
 
 /// Returns a comparison for each metric at each `at`, and another a few seconds later.
 fn comparisons(loaded: &Loaded) -> impl Iterator<Item = Comparison<'_>> {
-    let ats = loaded.scenario.timeline.iter().filter_map(|entry| match entry {
-        Entry::At(at) => Some(at.time),
-        Entry::Event(_) => None,
-    });
-    let instants = ats.flat_map(|at| [at, at + BETWEEN_SAMPLES]);
+    let instants = loaded
+        .scenario
+        .ats()
+        .flat_map(|at| [at.time, at.time + BETWEEN_SAMPLES]);
     let metrics = &loaded.scenario.spec.metrics;
     instants.flat_map(move |at| metrics.iter().map(move |metric| Comparison { loaded, metric, at }))
 }
@@ -139,13 +129,16 @@ fn contexts(metric: &Metric) -> [ProbeContext; 2] {
         // A new client has not yet responded for a whole lookback, so it cannot prove that a series is absent.
         when_missing: Some(WhenMissing::Hold),
         when_nan: WhenNan::Hold,
-        ..metric.context(Workload {
+        namespace: scenario::NAMESPACE.to_owned(),
+        pod_names: Some(PodNames::for_stateful_set(scenario::STATEFUL_SET)),
+        workload: Workload {
             replicas: Replicas::new(replicas),
             ready: Replicas::new(ready),
             replicas_before: Replicas::new(before),
             has_scaled_down: before > replicas,
             ..Workload::default()
-        })
+        },
+        ..metric.compiled.checks.clone()
     })
 }
 
@@ -175,7 +168,7 @@ impl Comparison<'_> {
             responded_for: None,
             recovered: None,
         };
-        let (query, pods) = (&metric.planned, pods());
+        let (query, pods) = (&metric.compiled.query, pods());
         let client = Prometheus::new(SourceConfig::new(machine.at(loaded.zero + at))).unwrap();
         let deadline = Instant::now() + Duration::from_secs(30);
 
@@ -189,13 +182,9 @@ impl Comparison<'_> {
             pairs.push((probes.before_change(own.clone(), context), comparable(found)));
         }
         let different = pairs.iter().filter(|(own, found)| own != found);
-        let mut differences: Vec<_> = different
+        let differences = different
             .map(|(own, found)| self.difference(&format!("{own:?}"), &format!("{found:?}")))
             .collect();
-        if query.look_back() != metric.policy.look_back.duration() {
-            let (ours, theirs) = (metric.policy.look_back, query.look_back());
-            differences.push(self.difference(&format!("look-back {ours}"), &format!("{theirs:?}")));
-        }
         (pairs.into_iter().map(|(own, _)| own.reading).collect(), differences)
     }
 

@@ -44,12 +44,12 @@ bench-membership: binaries
 # Compares the forecast with the HPA on the traces in ../shared/traces, and draws the plots of the docs (about 15 minutes).
 bench-forecast: binaries
 	$(CARGO) test --locked --release --package kubectl-mas -- --nocapture --ignored replay::numbers::
-	PICTURE=$(abspath docs/replay.svg) $(SUITE) --nocapture plugin::traces::
+	PICTURE=$(abspath docs/replay.svg) $(SUITE) --nocapture suites::shared_inputs::traces::
 
 # Measures a replay of 100 autoscalers over 7 days, and Prometheus' CPU for it (about 15 minutes; SERVERS=newest).
 bench-replay: binaries
 	$(CARGO) build --locked --release --package kubectl-mas
-	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture time_of_a_fleet_replay
+	TESTED_PLUGIN=$(abspath $(PROGRAMS))/../release/kubectl-mas $(SUITE) --nocapture suites::timing::replay::
 
 # Measures each command of the plugin and each part of the operator, and prints a table (about 5 minutes plus the builds).
 bench-interfaces: binaries static
@@ -59,7 +59,7 @@ bench-interfaces: binaries static
 
 # Measures how a latency target follows a step of the load, at real speed (about 25 minutes).
 bench-latency: binaries
-	$(SUITE) --nocapture time_of_a_scale_up_on_latency
+	$(SUITE) --nocapture suites::timing::latency::
 
 # Measures how soon the README's autoscaler and the HPA follow a tripled request rate, and tests it with rollouts, failed scrapes and late samples.
 bench-reaction: binaries
@@ -69,7 +69,7 @@ bench-reaction: binaries
 # Measures the probes' samples, Prometheus' memory for a forecast over 5,000 series, and a slow neighbor (about 10 minutes).
 bench-source: binaries
 	@# One at a time, because one test's operator watches all namespaces.
-	$(SUITE) --nocapture --test-threads 1 data::source_load::$(FILTER)
+	$(SUITE) --nocapture --test-threads 1 $(addsuffix $(FILTER),data::source_load:: suites::timing::source::)
 
 .PHONY: model-check
 model-check: toolchain ## Check every interleaving of a small cluster with faults, and random traces of a larger one

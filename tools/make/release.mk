@@ -104,7 +104,7 @@ test-release: binaries ## Smoke-test each operator and plugin binary of `make re
 		TESTED_PLUGIN=$$plugin $(SUITE) --quiet plugin::replay::; done; \
 	for operator in $$elsewhere/bin/*; do \
 		echo "$${operator##*/}: $$($$operator --version)"; \
-		TESTED_OPERATOR=$$operator $(SUITE) --quiet --test-threads 3 scaling::up_and_down:: r3_info_annotation_does_not_block_scaling::; done
+		TESTED_OPERATOR=$$operator $(SUITE) --quiet --test-threads 3 scaling::up_and_down:: r4_empty_result_counts_as_missing; done
 
 .PHONY: publish
 publish: tool-helm ## Push the image and the chart of `make release` (the same REGISTRY=...)

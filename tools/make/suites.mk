@@ -50,15 +50,15 @@ FILTER ?=
 test-apiserver: binaries ## Test the operator against real etcd, kube-apiserver, kube-controller-manager and Prometheus (FILTER=name)
 	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver -- $(FILTER)
 
-# The skipped tests have their own targets.
+# The skipped modules have their own targets: `install::defaults` is part of test-oldest and test-integrations.
 .PHONY: test-extended
 test-extended: binaries test-programs ## Run the tests that `make test` ignores because they are slow or need more programs (FILTER=name)
 	@# A Go build during the tests would take their processors.
 	@$(PROGRAMS)/testkit binaries extended
 	code=0; $(call threads,2) $(CARGO) test --locked --workspace $(addprefix --exclude=,acceptance model autoscaler-testkit vernemq-double) \
-		--tests --no-fail-fast -- --ignored --skip shared_inputs $(FILTER) || code=1; \
+		--tests --no-fail-fast -- --ignored --skip replay::numbers:: $(FILTER) || code=1; \
 	$(call threads,6) $(CARGO) test --locked --workspace --test apiserver --test scenarios_against_prometheus --no-fail-fast \
-		-- --ignored --skip suites:: --skip shared_inputs --skip ::time_of_ --skip case_2_chart $(FILTER) && exit $$code
+		-- --ignored --skip suites:: --skip install::defaults:: $(FILTER) && exit $$code
 
 # Optimized, because the model check visits millions of states.
 .PHONY: test-model
@@ -80,7 +80,7 @@ test-isolation: prerequisites ## Test that the namespaces and cgroups of real no
 
 .PHONY: test-shared
 test-shared: binaries ## Run the tests that read third-party manifests and load traces from ../shared
-	@if test -d ../shared; then $(SUITE) shared_inputs; \
+	@if test -d ../shared; then $(SUITE) suites::shared_inputs::; \
 	else echo "make test-shared did NOT run: there is no directory ../shared"; fi
 
 # The oldest supported version. Up to 1.33, the API server estimates the cost of a CRD's CEL rules differently.
@@ -100,7 +100,7 @@ test-oldest: $(OLDEST) tool-helm ## Run the demo and the tests of the default in
 
 SUITES := backends crash-walk elasticsearch init integrations membership queues rabbitmq side-by-side takeover vernemq
 # Selects the suite that is being made, or the tests of FILTER outside the other suites.
-MODULE = $(if $(FILTER),$(FILTER) $(foreach other,$(filter-out $(@:test-%=%),$(SUITES) reaction),--skip $(call module,$(other))),$(call module,$(@:test-%=%)))
+MODULE = $(if $(FILTER),$(FILTER) $(foreach other,$(filter-out $(@:test-%=%),$(SUITES) reaction shared_inputs timing),--skip $(call module,$(other))),$(call module,$(@:test-%=%)))
 module = suites::$(subst -,_,$(1))::
 
 .PHONY: $(addprefix test-,$(SUITES))

@@ -155,29 +155,13 @@ impl CompiledSpec {
             notes: clamped.into_iter().collect(),
             schedules: planning.as_ref().map(|it| Arc::new(it.calendar.schedules.clone())),
             planning: planning.map(Arc::new),
-            ..Self::from_policy(policy, metrics)
-        })
-    }
-
-    /// Creates a spec that has only a policy and its metrics.
-    pub fn from_policy(policy: Policy, metrics: Arc<[CompiledMetric]>) -> Self {
-        Self {
-            interval: policy.interval.duration().unsigned_abs(),
             policy,
             metrics,
             flaws: Vec::new(),
             has_likely_mistake: false,
             means: Vec::new(),
             has_invalid_pause: false,
-            notes: Vec::new(),
-            schedules: None,
-            planning: None,
-            busy_pods: None,
-            cap: None,
-            ignores_owner: false,
-            is_ready_without_metrics: true,
-            is_trusted_to_wake: false,
-        }
+        })
     }
 
     /// Returns the state of the schedules at `now`.

@@ -96,6 +96,15 @@ impl Clock {
         }
     }
 
+    /// Creates a test clock without drift that begins at `now`.
+    #[cfg(test)]
+    pub(crate) fn simulated_at(now: Timestamp) -> Self {
+        Self {
+            wall_at_start: now,
+            ..Self::simulated(0)
+        }
+    }
+
     /// Returns the current time, truncated to milliseconds, which is the precision of stored timestamps.
     pub(crate) fn now(&self) -> Timestamp {
         let elapsed = SignedDuration::try_from(self.boot().since(self.boot_at_start)).unwrap_or(SignedDuration::MAX);

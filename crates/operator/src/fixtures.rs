@@ -36,14 +36,23 @@ impl ScriptedServer {
 
     /// Returns the context of a leader with the given member client and term number.
     pub(crate) fn context_with(&self, members: Arc<dyn MemberClient>, epoch: u64) -> Context {
+        // Cancel the token immediately, so that no watches run.
+        let watches = CancellationToken::new();
+        watches.cancel();
+        Context {
+            members,
+            epoch,
+            ..self.context_with_watches(&watches)
+        }
+    }
+
+    /// Returns the context of a leader whose watches run until `watches` is cancelled.
+    pub(crate) fn context_with_watches(&self, watches: &CancellationToken) -> Context {
         const LONG: Duration = Duration::from_hours(24);
         let (client, clock) = (self.client(), self.clock());
         let fence = Fence::closed(clock.clone());
         fence.open_until(clock.boot().plus(LONG));
         let guard = ApiGuard::new(Duration::from_secs(5), fence);
-        // Cancel the token immediately, so that no watches run.
-        let watches = CancellationToken::new();
-        watches.cancel();
         let targets = Targets::new(client.clone(), guard.clone(), clock.clone(), None, watches.clone());
         let pods = Pods::new(client.clone(), guard.clone(), clock.clone(), watches.clone());
         let args = Arc::new(crate::args::Args::from_flags(["operator"]).unwrap());
@@ -64,12 +73,12 @@ impl ScriptedServer {
             sources: Arc::new(sources),
             targets: Arc::new(targets),
             pods: Arc::new(pods),
-            conflicts: Conflicts::watch(&client, &guard, None, &watches),
+            conflicts: Conflicts::watch(&client, &guard, None, watches),
             metrics: Arc::new(Metrics::new(&clock).0),
-            members,
+            members: Arc::new(Members::new().unwrap()),
             profiles: Profiles::only_built_in(),
             label_turn: None,
-            epoch,
+            epoch: 1,
             events: Arc::new(Events::new(
                 client.clone(),
                 Metrics::new(&clock).0,

@@ -2,6 +2,8 @@
 //! `take_turn`, which calls `reconcile`.
 
 mod evaluation;
+#[cfg(test)]
+mod scenario_tests;
 
 use tokio_util::sync::CancellationToken;
 
@@ -11,6 +13,7 @@ use crate::autoscaler::Autoscaler;
 use crate::busy_pods::marks::update_marks;
 use crate::context::Context;
 use crate::evaluate::observe::observe;
+use crate::evaluate::queries::QueryBackend;
 use crate::lowering::{follow_exception, label_without_members};
 use crate::membership::reconcile::{follow_decision, run_membership_check};
 use crate::own_metrics::EvaluationOutcome;
@@ -23,6 +26,7 @@ const ATTEMPTS: usize = 3;
 /// Runs all four steps. A write that has begun is finished and reported, even if leadership ends.
 async fn reconcile(
     context: &Context,
+    backend: &impl QueryBackend,
     autoscaler: &mut Autoscaler,
     first: Permit,
     stop: &CancellationToken,
@@ -50,7 +54,7 @@ async fn reconcile(
                     Some(Err(blocked))
                 }
                 // 2. Evaluate: read the metrics, decide, and check the data before a change.
-                Ok(seen) => evaluate(context, autoscaler, seen, stop).await,
+                Ok(seen) => evaluate(context, backend, autoscaler, seen, stop).await,
             }
         });
         let Some(evaluated) = permit.hold(steps, Box::pin(context.conflicts.completed())).await else {
@@ -117,7 +121,7 @@ pub(crate) async fn take_turn(
     let context = for_members.as_deref().unwrap_or(context);
     match turn {
         Turn::Evaluate(permit) => {
-            let outcome = reconcile(context, autoscaler, permit, stop).await;
+            let outcome = reconcile(context, context, autoscaler, permit, stop).await;
             label_without_members(context, autoscaler);
             outcome
         }
@@ -146,14 +150,11 @@ mod tests {
     use super::*;
     use crate::api_server::scripted::ScriptedServer;
     use crate::autoscaler::queue_entry::HELD_UP;
-    use crate::workload::scale_target::Targets;
 
     #[tokio::test(start_paused = true)]
     async fn r31_stored_summary_reports_evaluations_that_keep_waiting_for_a_permit() {
         let server = ScriptedServer::default();
-        let mut context = server.context();
-        let (guard, clock) = (context.guard.clone(), context.clock.clone());
-        context.targets = Targets::new(server.client(), guard, clock, None, CancellationToken::new()).into();
+        let context = server.context_with_watches(&CancellationToken::new());
         let metadata = json!({"name": "web", "namespace": "default", "uid": "1", "resourceVersion": "1"});
         let target = json!({
             "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata,

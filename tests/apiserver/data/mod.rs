@@ -6,7 +6,7 @@ mod field;
 mod limits;
 mod scrape_phase;
 mod series;
-mod source_load;
+pub(crate) mod source_load;
 mod sources;
 pub(crate) mod suppliers;
 mod untidy_data;

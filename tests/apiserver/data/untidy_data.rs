@@ -122,25 +122,6 @@ async fn r2a_doubled_data_in_a_rollout_does_not_raise_the_forecast() {
     env.wait_wanted("Deployment", "web", 8).await;
 }
 
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r35_cap_that_is_counted_twice_causes_no_scale_up() {
-    let env = with_ended_exporter("cap-doubled", 3.0).await;
-    env.workload("Deployment", "web", 1).await;
-    let operator = env.operator().await;
-    let mut fields = scaling_on("vector(100)", &json!({"averageValue": 1}));
-    fields["maxReplicasFrom"] = json!({"query": "sum(load)"});
-    env.create(&env.beta("Deployment", "web", fields)).await;
-    env.wait_wanted("Deployment", "web", 3).await;
-
-    replace_exporter(&env, 3.0).await;
-    operator.wait_evaluations(4).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 3);
-
-    env.exporter.set(LOAD, 5.0);
-    env.wait_wanted("Deployment", "web", 5).await;
-}
-
 /// Adds the counter `NAME_total` and the gauge `NAME`. Their load changes from `before` to `after` at `changed` ago,
 /// and their newest sample is `delay` old.
 fn with_load(

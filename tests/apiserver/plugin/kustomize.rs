@@ -124,7 +124,7 @@ impl Tree {
     async fn findings(&self, arguments: &str) -> Vec<String> {
         let (code, output, errors) = self
             .run(&format!(
-                "kubectl mas lint -o json --ignore UnreachableTarget {arguments}"
+                "kubectl-mas lint -o json --ignore UnreachableTarget {arguments}"
             ))
             .await;
         let findings: Vec<Value> = serde_json::from_str(&output).expect(&errors);
@@ -331,7 +331,7 @@ async fn overlay_keeps_its_meaning_after_each_step_of_a_migration(#[case] expect
     migrations.extend((steps.len() > 1).then(|| (Tree::new(overlay), steps)));
     for (tree, steps) in migrations {
         for step in steps {
-            tree.ok(&format!("kubectl mas convert -R -f {step} --write")).await;
+            tree.ok(&format!("kubectl-mas convert -R -f {step} --write")).await;
             assert_eq!(tree.meaning("prod").await, before, "after {step}");
             assert_eq!(tree.findings("-R -f .").await, [""; 0], "after {step}");
         }

@@ -15,12 +15,10 @@ mod limits;
 mod lint;
 mod replay;
 mod series;
-mod traces;
 mod untidy;
 mod validation;
 
 use std::ffi::OsStr;
-use std::fs;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
@@ -42,7 +40,7 @@ pub(crate) async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, Strin
 }
 
 /// Returns a command that finds no kubeconfig unless the test names one.
-fn without_cluster(program: impl AsRef<OsStr>) -> Command {
+pub(crate) fn without_cluster(program: impl AsRef<OsStr>) -> Command {
     clean_command(program, env!("CARGO_TARGET_TMPDIR"))
 }
 
@@ -58,7 +56,7 @@ pub(crate) async fn as_admin(env: &TestEnv, command: &str) -> (i32, String, Stri
 }
 
 /// Returns an HPA with the default metric, for the Deployment of the same name.
-fn hpa(name: &str) -> Value {
+pub(crate) fn hpa(name: &str) -> Value {
     let spec =
         json!({"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}, "maxReplicas": 9});
     json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": name}, "spec": spec})
@@ -70,7 +68,7 @@ pub(crate) fn patched(mut object: Value, patch: &Value) -> Value {
     object
 }
 
-async fn output_of(command: &mut Command, arguments: &[&str], input: &[u8]) -> (i32, String, String) {
+pub(crate) async fn output_of(command: &mut Command, arguments: &[&str], input: &[u8]) -> (i32, String, String) {
     let piped = command
         .args(arguments)
         .stdin(Stdio::piped())
@@ -157,40 +155,6 @@ pub(crate) fn autoscalers(text: &str) -> Vec<Value> {
         object["metadata"].as_object_mut().unwrap().remove("namespace");
     }
     objects
-}
-
-#[tokio::test]
-#[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_each_sample_manifest_converts_to_a_valid_object_or_reports_why_not() {
-    let env = TestEnv::new("convert").await;
-    for (folder, at_least) in [("hpa", 36), ("keda", 18)] {
-        let directory = repository().join("../shared/corpus").join(folder);
-        let files =
-            fs::read_dir(&directory).unwrap_or_else(|error| panic!("cannot read {}: {error}", directory.display()));
-        let (mut converted, mut objects) = (0, Vec::new());
-        for path in files.map(|file| file.unwrap().path()) {
-            let (code, output, errors) = mas(&["convert", "-f", "-"], &fs::read(&path).unwrap()).await;
-            if code == 0 {
-                assert!(!autoscalers(&output).is_empty(), "{}", path.display());
-                converted += 1;
-            } else {
-                println!("{folder}/{}: {}", path.file_name().unwrap().display(), errors.trim());
-                assert!(errors.contains("not converted: "), "{errors}");
-            }
-            objects.extend(autoscalers(&output));
-        }
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
-        // `convert` keeps a placeholder, which its user fills in.
-        let list = list.replace("YOUR_APP_NAME", "web").replace("YOUR_APP_DC_NAME", "web");
-        env.typed("create --dry-run=server --validate=strict -f -", &list)
-            .await
-            .unwrap();
-        println!(
-            "{folder}: {converted} files converted, {} objects accepted",
-            objects.len()
-        );
-        assert!(converted >= at_least);
-    }
 }
 
 #[tokio::test]

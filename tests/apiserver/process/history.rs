@@ -10,26 +10,10 @@ use autoscaler_testkit::wait::DEADLINE;
 use crate::operator::Operator;
 use crate::test_env::TestEnv;
 
-/// A way to stop an operator.
-#[derive(Debug, Clone, Copy)]
-enum Stop {
-    /// SIGTERM.
-    Terminated,
-    /// SIGKILL, which also stands for a node failure.
-    Killed,
-}
-
-impl Stop {
-    /// Stops the operator in this way, and waits until it has exited.
-    async fn apply(self, env: &TestEnv, operator: Operator) {
-        match self {
-            Self::Terminated => {
-                let ended = operator.process.terminate(DEADLINE).await;
-                assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
-            }
-            Self::Killed => env.crash(operator).await,
-        }
-    }
+/// Sends SIGTERM, and waits until the operator has exited.
+async fn shut_down(operator: Operator) {
+    let ended = operator.process.terminate(DEADLINE).await;
+    assert!(ended.is_some_and(|status| status.success()), "{ended:?}");
 }
 
 impl TestEnv {

@@ -4,6 +4,7 @@ mod disturbed;
 pub(crate) mod workers;
 
 use autoscaler_testkit::fault_proxy::Fault;
+use rstest::rstest;
 use serde_json::json;
 
 use self::workers::{JOBS, Workers};
@@ -75,64 +76,36 @@ async fn r34_stateful_set_stops_at_its_highest_busy_ordinal_without_a_permission
 
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r34_least_busy_pods_go_when_the_wait_ends_and_a_restart_does_not_prolong_it() {
+async fn r34_least_busy_pods_go_when_the_wait_ends() {
     let workers = Workers::deployment("busy-overdue", &[5, 1, 9, 2]).await;
     let env = &workers.env;
-    let operator = env.operator().await;
-    workers.autoscale(200.0, 3600).await;
-    workers.wait_held().await;
-    let since = env.status("web").await.scale_down_waiting_since.unwrap();
-    env.crash(operator).await;
-    let operator = env.operator().await;
-    operator.wait_evaluations(4).await;
-    assert_eq!(env.status("web").await.scale_down_waiting_since, Some(since));
-
-    env.edit("web", json!({"spec": {"busyPods": {"maxWaitSeconds": 1}}}))
-        .await;
+    let _operator = env.operator().await;
+    workers.autoscale(200.0, 1).await;
     workers.wait_left(&[0, 2]).await;
     let event = workers.wait_event("BusyPodsRemoved").await;
     assert_eq!(event.type_.as_deref(), Some("Warning"));
     assert_mentions(&event.message.unwrap(), &["2 pods", &workers.pods[1], &workers.pods[3]]);
-
-    env.edit("web", json!({"spec": {"busyPods": {"maxWaitSeconds": 0}}}))
-        .await;
-    env.set_load(100.0).await;
-    workers.wait_left(&[2]).await;
 }
 
+#[rstest]
+#[case::failed_probe(format!("timestamp({JOBS}"), Fault::status(422), &["a probe", "422"])]
+#[case::hanging_query(JOBS.to_owned(), Fault::Hang, &["no response within"])]
 #[tokio::test]
 #[ignore = "slow: make test-extended"]
-async fn r34_failing_query_blocks_only_scaling_down() {
-    let workers = Workers::deployment("busy-failing", &[1, 0, 0]).await;
-    let env = &workers.env;
-    env.proxy.inject_for(JOBS, Fault::Hang);
-    let _operator = env.operator().await;
-    workers.autoscale(100.0, 3600).await;
-    assert_mentions(&workers.wait_held().await, &["3 pods"]);
-    env.wait_condition("web", "AbleToSelectPods", "False", "BusyPodsUnknown")
-        .await;
-    env.set_load(500.0).await;
-    env.wait_replicas("Deployment", "web", 5).await;
-
-    // The two new pods have no series, so they count as busy.
-    env.proxy.clear();
-    env.set_load(100.0).await;
-    env.wait_replicas("Deployment", "web", 3).await;
-    workers.wait_left(&[0]).await;
-    env.wait_condition("web", "AbleToSelectPods", "True", "IdlePodsFirst")
-        .await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r34_status_names_the_cause_that_a_data_check_has_found() {
+async fn r34_unusable_query_is_explained_and_blocks_no_scale_up(
+    #[case] query: String,
+    #[case] fault: Fault,
+    #[case] terms: &[&str],
+) {
     let workers = Workers::deployment("busy-cause", &[1, 0, 0]).await;
     let env = &workers.env;
-    env.proxy.inject_for(&format!("timestamp({JOBS}"), Fault::status(422));
+    env.proxy.inject_for(&query, fault);
     let _operator = env.operator().await;
     workers.autoscale(100.0, 3600).await;
     let message = env.wait_condition("web", "AbleToSelectPods", "False", "BusyPodsUnknown");
-    assert_mentions(&message.await, &["a probe", "422"]);
+    assert_mentions(&message.await, terms);
+    env.set_load(500.0).await;
+    env.wait_wanted("Deployment", "web", 5).await;
 }
 
 #[tokio::test]
@@ -175,40 +148,6 @@ async fn r34_dry_run_names_the_pods_and_patches_none() {
             .iter()
             .all(|it| it.verb != "patch" || it.subresource == "status")
     );
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r34_time_in_a_dry_run_does_not_count_as_waiting() {
-    let workers = Workers::deployment("busy-activated", &[1, 1]).await;
-    let env = &workers.env;
-    workers.autoscale(100.0, 3600).await;
-    env.edit("web", json!({"spec": {"mode": "DryRun"}})).await;
-    let operator = env.operator().await;
-    workers.wait_held().await;
-    let before = env.status("web").await.scale_down_waiting_since.unwrap();
-    operator.wait_evaluations(3).await;
-    env.edit("web", json!({"spec": {"mode": "Active"}})).await;
-    let restarted = env.wait_status("web", "the wait has restarted", |status| {
-        status.scale_down_waiting_since.clone().filter(|since| *since > before)
-    });
-    restarted.await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r34_busy_pod_delays_the_step_to_zero() {
-    let workers = Workers::deployment("busy-zero", &[0, 1, 0]).await;
-    let env = &workers.env;
-    workers.autoscale(0.0, 3600).await;
-    let queue = json!({"prometheus": {"query": env.load()}, "target": {"averageValue": 1}, "dataChecks": "Disabled"});
-    let spec = json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 0}, "metrics": [queue]});
-    env.edit("web", json!({"spec": spec})).await;
-    let _operator = env.operator().await;
-    workers.wait_left(&[1]).await;
-    assert_mentions(&workers.wait_held().await, &[&workers.pods[1], "to 0"]);
-    workers.set_jobs(&[0, 0]).await;
-    env.wait_condition("web", "Ready", "True", "Asleep").await;
 }
 
 #[tokio::test]

@@ -2,7 +2,6 @@
 //! `tests/cluster/metrics.rs` uses metrics-server and a real adapter.
 
 mod adapters;
-mod corpus;
 mod faults;
 mod handover;
 mod idle;
@@ -21,7 +20,7 @@ use crate::test_env::TestEnv;
 
 impl TestEnv {
     /// Returns an environment on the control plane with the metrics APIs. Its operators have no Prometheus URL.
-    async fn with_metrics_apis(name: &str) -> Self {
+    pub(crate) async fn with_metrics_apis(name: &str) -> Self {
         let mut env = Self::on_second_plane(name).await;
         env.wait_for_rights(&[Right::new("metrics.k8s.io", "pods", "list")])
             .await;
@@ -30,7 +29,7 @@ impl TestEnv {
     }
 
     /// Creates a `StatefulSet`, so that the pod names are known. Each container requests 1 CPU and 1G of memory.
-    async fn create_set_with_requests(&self, name: &str, replicas: u32, containers: &[&str]) {
+    pub(crate) async fn create_set_with_requests(&self, name: &str, replicas: u32, containers: &[&str]) {
         let mut set: Value = serde_saphyr::from_str(&self.workload_manifest("StatefulSet", name, replicas)).unwrap();
         let container =
             |name| json!({"name": name, "image": "none", "resources": {"requests": {"cpu": 1, "memory": "1G"}}});
@@ -41,7 +40,7 @@ impl TestEnv {
 }
 
 /// Returns usage samples for the first `pods` pods of a StatefulSet, in which each container uses `cpu` and `memory`.
-fn pod_usage(set: &str, pods: u32, containers: &[&str], [cpu, memory]: [&str; 2]) -> Vec<PodUsage> {
+pub(crate) fn pod_usage(set: &str, pods: u32, containers: &[&str], [cpu, memory]: [&str; 2]) -> Vec<PodUsage> {
     let usage = |ordinal| PodUsage {
         name: format!("{set}-{ordinal}"),
         containers: containers

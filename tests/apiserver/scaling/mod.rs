@@ -2,8 +2,8 @@
 
 mod busy_pods;
 mod forecast;
-mod hpa;
-mod latency;
+pub(crate) mod hpa;
+pub(crate) mod latency;
 mod pace;
 pub(crate) mod per_pod;
 mod queue;

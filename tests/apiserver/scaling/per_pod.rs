@@ -6,7 +6,7 @@ mod watches;
 use std::time::Duration;
 
 use autoscaler_testkit::prometheus::PrometheusOptions;
-use autoscaler_testkit::wait::{eventually, eventually_slowly};
+use autoscaler_testkit::wait::eventually;
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -16,7 +16,7 @@ use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use rstest::rstest;
 use serde_json::json;
 
-use crate::test_env::{DEADLINE, TestEnv, assert_mentions, mentions};
+use crate::test_env::{DEADLINE, TestEnv, assert_mentions};
 
 const LOAD: &str = "load_of_pod";
 
@@ -147,25 +147,6 @@ async fn r10_target_scales_on_the_average_of_its_own_pods(#[case] kind: &str) {
 }
 
 #[tokio::test]
-async fn r10_pods_without_a_series_count_as_idle_in_a_scale_up() {
-    let env = TestEnv::new("pods").await;
-    env.workload("StatefulSet", "web", 4).await;
-    set(&env, "web-0", 300.0).await;
-    set(&env, "web-1", 300.0).await;
-    let _operator = env.operator().await;
-    autoscale(&env, "StatefulSet", "web", "").await;
-    // The other two pods count as 0, so a total of 600 needs 6 replicas.
-    env.wait_wanted("StatefulSet", "web", 6).await;
-    env.wait_status("web", "the decision counts the measured pods", |status| {
-        let terms = ["4 -> 6", "load", "300", "100", "0 of 4", "2", "new", "without a value"];
-        status.decisions.iter().any(|line| mentions(line, &terms)).then_some(())
-    })
-    .await;
-    env.wait_summary_mentions("web", &["300 per pod", "counted as idle", "within tolerance"])
-        .await;
-}
-
-#[tokio::test]
 #[ignore = "slow: make test-extended"]
 async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_range_scales_up() {
     // The range holds two samples of one pod, and only one of the other.
@@ -198,73 +179,4 @@ async fn r10_status_asks_for_a_longer_range_if_some_pods_have_no_rate_and_that_r
     assert_eq!(env.replicas("StatefulSet", "web").await, 2);
     apply("4m").await;
     env.wait_wanted("StatefulSet", "web", 3).await;
-}
-
-#[tokio::test]
-async fn r10_replica_count_is_kept_if_one_pod_has_two_series() {
-    let env = TestEnv::new("pods").await;
-    env.workload("StatefulSet", "web", 2).await;
-    set(&env, "web-1", 300.0).await;
-    for path in ["a", "b"] {
-        env.exporter.set(
-            &format!(
-                "{LOAD}{{namespace=\"{}\",pod=\"web-0\",path=\"{path}\"}}",
-                env.namespace
-            ),
-            300.0,
-        );
-    }
-    env.prometheus
-        .wait_for(&format!("count({LOAD}{{namespace=\"{}\"}})", env.namespace), |seen| {
-            seen > 2.5
-        })
-        .await;
-    let _operator = env.operator().await;
-    autoscale(&env, "StatefulSet", "web", "").await;
-    let message = env
-        .wait_summary("web", "ScalingActive", "False", "MetricTooManySeries")
-        .await;
-    assert_mentions(&message, &["2", "web-0"]);
-    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
-}
-
-#[tokio::test]
-async fn r10_pods_younger_than_the_lookback_block_a_scale_down() {
-    let env = TestEnv::new("pods").await;
-    env.workload("StatefulSet", "web", 2).await;
-    set(&env, "web-0", 10.0).await;
-    set(&env, "web-1", 10.0).await;
-    let operator = env.operator().await;
-    autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 600").await;
-    env.wait_summary_mentions("web", &["0 of 2", "new"]).await;
-    operator.wait_evaluations(3).await;
-    assert_eq!(env.replicas("StatefulSet", "web").await, 2);
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r10_scale_down_waits_for_samples_taken_after_the_previous_scale_down() {
-    let env = TestEnv::new("pods").await;
-    env.workload("StatefulSet", "web", 4).await;
-    let pods = pods(&env, "web", 4).await;
-    backdate(&env, &pods).await;
-    join_all(pods.iter().map(|pod| set(&env, pod, 40.0))).await;
-    let _operator = env.operator().await;
-    // The first scale-down removes two pods, or only one if two pods are still too new to be measured. The remaining
-    // pods still read 40, which calls for another one.
-    autoscale(&env, "StatefulSet", "web", ", lookBackSeconds: 40").await;
-    let (message, status) = eventually_slowly("the first scale-down has happened", DEADLINE, || async {
-        let status = env.status("web").await;
-        let limited = status.conditions.iter().find(|it| it.reason == "AwaitingSamples");
-        match limited {
-            Some(condition) if !status.decisions.is_empty() => Ok((condition.message.clone(), status)),
-            Some(_) | None => Err("not yet"),
-        }
-    })
-    .await;
-    assert_mentions(&message, &["load"]);
-    assert!(status.next_change_time.is_some());
-    assert_eq!(status.decisions.len(), 1, "{status:?}");
-    assert!([2, 3].contains(&env.replicas("StatefulSet", "web").await));
-    env.wait_wanted("StatefulSet", "web", 1).await;
 }

@@ -34,12 +34,6 @@ async fn started(name: &str, replicas: u32, waiting: f64, running: f64) -> TestE
     env
 }
 
-async fn assert_stays(env: &TestEnv, operator: &Operator, replicas: u32) {
-    operator.wait_evaluations(5).await;
-    let summary = env.status("web").await.summary;
-    assert_eq!(env.replicas("Deployment", "web").await, replicas, "{summary:?}");
-}
-
 #[tokio::test]
 async fn r39_queue_is_explained_and_the_largest_proposal_wins() {
     let env = started("queue-metric", 1, 600.0, 12.0).await;
@@ -60,28 +54,6 @@ async fn r39_queue_is_explained_and_the_largest_proposal_wins() {
     env.wait_wanted("Deployment", "web", 7).await;
     env.wait_summary_mentions("web", &["metric load"]).await;
     assert_mentions(&as_admin(&env, "why web").await.1, &["metric load", "16 slots"]);
-}
-
-#[tokio::test]
-async fn r39_queue_scales_to_zero_and_wakes_without_the_series_of_its_workers() {
-    let env = started("queue-zero", 2, 0.0, 1.0).await;
-    let operator = autoscale(&env, json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": 1}})).await;
-    env.wait_wanted("Deployment", "web", 1).await;
-    assert_stays(&env, &operator, 1).await;
-    assert_eq!(
-        env.status("web").await.current_metrics.len(),
-        1,
-        "there is no CPU metric"
-    );
-
-    set(&env, "running", 0.0).await;
-    env.wait_wanted("Deployment", "web", 0).await;
-    env.exporter.remove("running");
-    env.wait_summary_mentions("web", &["asleep", "next job"]).await;
-    operator.wait_evaluations(4).await;
-    env.wait_condition("web", "Ready", "True", "Asleep").await;
-    set(&env, "waiting", 1.0).await;
-    env.wait_wanted("Deployment", "web", 1).await;
 }
 
 #[tokio::test]
@@ -123,16 +95,4 @@ async fn r39_scale_down_of_a_queue_spares_its_busy_pods() {
     let own = busy(format!("sum by (namespace, pod) {jobs}"));
     env.edit("web", json!({"spec": {"busyPods": own}})).await;
     workers.wait_left(&[1, 3]).await;
-}
-
-#[tokio::test]
-async fn empty_result_while_no_pod_is_ready_is_not_blamed_on_the_query() {
-    let env = TestEnv::new("no-ready-pod").await;
-    let manifest = env.workload_manifest("Deployment", "web", 1);
-    env.create(&manifest.replace("spec: {containers", "spec: {nodeSelector: {nowhere: node}, containers"))
-        .await;
-    let _operator = env.operator().await;
-    env.autoscale("web", "Deployment", "web", "").await;
-    env.wait_summary_mentions("web", &["no series", "no Ready pod"]).await;
-    assert!(!env.status("web").await.summary.unwrap().contains("labels"));
 }

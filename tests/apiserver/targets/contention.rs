@@ -31,28 +31,6 @@ async fn after(env: &TestEnv, operator: Operator, seconds: i64) -> Operator {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r22_scale_ups_slow_down_if_a_tool_reverts_each_at_once() {
-    let env = TestEnv::new("futile").await;
-    env.set_load(300.0).await;
-    env.workload("Deployment", "web", 1).await;
-    let mark = env.mark();
-    let operator = env.operator().await;
-    env.autoscale("web", "Deployment", "web", "").await;
-    for _ in 0..8 {
-        revert(&env, 3, 1).await;
-    }
-    let summary = env.wait_summary("web", "ScalingLimited", "True", "ScaleUpLimit").await;
-    assert_mentions(&summary, &["holding at 1", "flux", "once a minute"]);
-    operator.wait_evaluations(3).await;
-    assert_eq!(env.scale_writes_since(mark).await.len(), 8);
-
-    let _operator = after(&env, operator, 65).await;
-    env.wait_wanted("Deployment", "web", 3).await;
-    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-}
-
-#[tokio::test]
 async fn r22_operator_only_scales_up_after_a_tool_reverts_two_changes() {
     let env = TestEnv::new("war").await;
     env.set_load(500.0).await;

@@ -1,6 +1,5 @@
 //! Targets and autoscalers that are missing, being deleted, or recreated under the same name.
 
-use autoscaler_core::ChangeCause;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
@@ -36,37 +35,6 @@ async fn cooling_down_after_a_scale_up(name: &str) -> (TestEnv, Operator) {
     env.set_load(500.0).await;
     env.wait_condition("web", "ScalingLimited", "True", "CoolingDown").await;
     (env, operator)
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn recreated_target_starts_with_a_new_history() {
-    let (env, _operator) = cooling_down_after_a_scale_up("recreated").await;
-    let before = env.status("web").await;
-
-    let deployments = env.api("Deployment");
-    deployments.delete("web", &DeleteParams::default()).await.unwrap();
-    env.wait_condition("web", "Ready", "False", "TargetNotFound").await;
-    env.create_workload("Deployment", "web", 1).await;
-
-    // The old target's cooldown would block this scale-up for an hour.
-    env.wait_wanted("Deployment", "web", 5).await;
-    let uid = deployments.get("web").await.unwrap().metadata.uid;
-    let status = env
-        .wait_status("web", "the new target is known", |status| {
-            (status.target_uid == uid && status.current_replicas == Some(5)).then(|| status.clone())
-        })
-        .await;
-    assert_ne!(before.target_uid, uid);
-    let changes = env.history("web").await.changes;
-    let ours: Vec<_> = changes
-        .as_slice()
-        .iter()
-        .filter(|change| change.cause == ChangeCause::Ours)
-        .map(|change| (change.from.get(), change.to.get()))
-        .collect();
-    assert_eq!(ours, [(1, 5)], "{changes:?}");
-    assert_mentions(&status.decisions.join("\n"), &["1 -> 5"]);
 }
 
 #[tokio::test]

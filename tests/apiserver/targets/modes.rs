@@ -1,76 +1,20 @@
-//! When the operator acts: it corrects the bounds without metrics, writes only in mode `Active`, and respects a manual
-//! pause.
+//! When the operator evaluates and acts: `--max-mode`, `--min-interval` and edits.
 
 use std::time::{Duration, Instant};
 
 use autoscaler_testkit::wait::eventually;
-use rstest::rstest;
 use serde_json::json;
 
 use crate::test_env::{DEADLINE, LOAD, TestEnv, assert_mentions};
 
-#[rstest]
-#[case::above_the_maximum(12, 10, "maxReplicas")]
-#[case::below_the_minimum(1, 3, "minReplicas")]
 #[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn min_and_max_replicas_are_enforced_even_if_no_metric_is_readable(
-    #[case] from: u32,
-    #[case] to: u32,
-    #[case] bound: &str,
-) {
-    let env = TestEnv::new("bounds").await;
-    env.workload("Deployment", "web", from).await;
-    env.proxy.refuse();
-    let _operator = env.operator().await;
-    let spec = env.default_spec("").replace("minReplicas: 1", "minReplicas: 3");
-    env.apply_autoscaler("web", "Deployment", "web", &spec).await;
-    env.wait_wanted("Deployment", "web", to).await;
-    env.wait_condition("web", "ScalingActive", "False", "SourceUnreachable")
-        .await;
-    let status = env
-        .wait_status("web", "the correction", |status| {
-            (status.current_replicas == i32::try_from(to).ok()).then(|| status.clone())
-        })
-        .await;
-    assert_mentions(&status.decisions.join("\n"), &[&format!("{from} -> {to}"), bound]);
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn scaling_to_zero_manually_pauses_the_autoscaler_until_the_user_scales_up() {
-    let env = TestEnv::new("zero").await;
-    env.set_load(300.0).await;
-    env.workload("Deployment", "web", 2).await;
-    let operator = env.operator().await;
-    env.autoscale("web", "Deployment", "web", "").await;
-    env.wait_wanted("Deployment", "web", 3).await;
-
-    env.scale_by_hand("Deployment", "web", 0).await;
-    let message = env.wait_summary("web", "Ready", "True", "ScalingDisabled").await;
-    assert_mentions(&message, &["spec.replicas", "0"]);
-    env.wait_condition("web", "ScalingActive", "False", "ScalingDisabled")
-        .await;
-    operator.wait_evaluations(3).await;
-    assert_eq!(env.replicas("Deployment", "web").await, 0);
-
-    env.scale_by_hand("Deployment", "web", 1).await;
-    env.wait_wanted("Deployment", "web", 3).await;
-    env.wait_condition("web", "ScalingActive", "True", "ValidMetricFound")
-        .await;
-}
-
-#[rstest]
-#[case::spec_mode("  mode: DryRun\n", &[])]
-#[case::max_mode_flag("", &["--max-mode=dryrun"])]
-#[tokio::test]
-async fn dry_run_reports_its_decision_but_does_not_scale(#[case] mode: &str, #[case] flags: &[&str]) {
+async fn dry_run_reports_its_decision_but_does_not_scale() {
     let env = TestEnv::new("dry-run").await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 2).await;
     let mark = env.mark();
-    let _operator = env.operator_with("operator", flags).await;
-    env.autoscale("web", "Deployment", "web", mode).await;
+    let _operator = env.operator_with("operator", &["--max-mode=dryrun"]).await;
+    env.autoscale("web", "Deployment", "web", "").await;
     let message = env.wait_summary("web", "Ready", "True", "DryRun").await;
     assert_mentions(&message, &["dry run", "2", "5"]);
     env.wait_condition("web", "ScalingActive", "False", "DryRun").await;
@@ -86,23 +30,16 @@ async fn dry_run_reports_its_decision_but_does_not_scale(#[case] mode: &str, #[c
     assert_eq!(env.scale_writes_since(mark).await, []);
 }
 
-#[rstest]
-#[case::spec_mode("  mode: Paused\n", &[], "Paused")]
-#[case::max_mode_flag("", &["--max-mode=paused"], "--max-mode=paused")]
 #[tokio::test]
-async fn paused_autoscaler_sends_no_queries_and_does_not_scale(
-    #[case] mode: &str,
-    #[case] flags: &[&str],
-    #[case] why: &str,
-) {
+async fn paused_autoscaler_sends_no_queries_and_does_not_scale() {
     let env = TestEnv::new("paused").await;
     env.set_load(500.0).await;
     env.workload("Deployment", "web", 2).await;
     let mark = env.mark();
-    let operator = env.operator_with("operator", flags).await;
-    env.autoscale("web", "Deployment", "web", mode).await;
+    let operator = env.operator_with("operator", &["--max-mode=paused"]).await;
+    env.autoscale("web", "Deployment", "web", "").await;
     let message = env.wait_summary("web", "Ready", "True", "Paused").await;
-    assert_mentions(&message, &[why]);
+    assert_mentions(&message, &["--max-mode=paused"]);
     env.wait_condition("web", "ScalingActive", "False", "Paused").await;
     operator.wait_evaluations(4).await;
     assert_eq!(env.proxy.queries(), [""; 0]);

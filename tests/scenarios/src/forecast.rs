@@ -1,12 +1,12 @@
 //! Builds the history that a metric's forecast learns from, as the operator's range query would return it.
 
-use autoscaler_core::Quantity;
 use autoscaler_core::forecast::{Forecaster, Horizon, Minutes};
+use autoscaler_core::{MetricPolicy, Quantity};
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
-use crate::scenario::Metric;
 use crate::series::Series;
+use crate::spec::Metric;
 use crate::time;
 
 /// The `forecast` setting of one metric.
@@ -24,8 +24,14 @@ pub struct Forecast {
 
 impl Forecast {
     /// Learns from the earlier days, and from the uncorrected results of the metric's query until `now`.
-    pub(crate) fn learn(&self, metric: &Metric, series: &[Series], now: SignedDuration) -> Forecaster {
-        let horizon = Horizon::new(self.ready_after, metric.planned.spans(), TimeZone::UTC);
+    pub(crate) fn learn(
+        &self,
+        policy: &MetricPolicy,
+        metric: &Metric,
+        series: &[Series],
+        now: SignedDuration,
+    ) -> Forecaster {
+        let horizon = Horizon::new(self.ready_after, metric.compiled.query.spans(), TimeZone::UTC);
         let period = horizon.history_period(time::timestamp(now));
         let minutes = time::since_zero(period.0).as_mins()..=now.as_mins();
         let samples = minutes.map(SignedDuration::from_mins).filter_map(|at| {
@@ -36,7 +42,7 @@ impl Forecast {
             };
             Some((time::timestamp(at), load.as_f64()))
         });
-        let history = Minutes::new(&metric.policy, period, samples);
+        let history = Minutes::new(policy, period, samples);
         Forecaster::learn(&horizon, &history, time::timestamp(now))
     }
 

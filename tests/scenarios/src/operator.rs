@@ -1,28 +1,36 @@
 //! Runs the operator's evaluation, and simulates the rest of the operator: it observes the target, scales it, and writes
-//! the status. The suites that run the real operator cover those parts.
+//! the status. The status scenarios and the suites on real servers cover those parts.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
 
+use autoscaler_api::Mode;
 use autoscaler_core::cap::Cap;
 use autoscaler_core::forecast::{Forecast, Forecaster};
 use autoscaler_core::history::{Readiness, ReadinessLoss, ReadyReplicas, Runs, Stored};
 use autoscaler_core::observation::allowed_skew;
 use autoscaler_core::{
-    Change, ChangeCause, Continuity, Decision, History, MetricPolicy, Observation, Reading, Replicas, Standing,
-    Startup, explain,
+    Change, ChangeCause, Continuity, History, MetricPolicy, Observation, Reading, Standing, Startup,
 };
-use autoscaler_evaluation::spec::CompiledSpec;
+use autoscaler_evaluation::spec::{CompiledMetric, CompiledSpec};
 use autoscaler_evaluation::{Evaluation, Host, Memory, Target};
 use autoscaler_promql::PodNames;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::probe::{NAMESPACE, STATEFUL_SET, at_once};
-use crate::runner::Form;
-use crate::scenario::{Mode, Next};
+use crate::outcome::Outcome;
+use crate::probe::at_once;
+use crate::runner::{Form, Mismatch, Subject, run_on};
+use crate::scenario::Scenario;
 use crate::source::{Health, ScenarioSource};
+use crate::spec::{NAMESPACE, STATEFUL_SET};
 use crate::world::{Status, World};
 use crate::{reasons, time};
+
+/// Runs a scenario on the evaluation, and returns its mismatches.
+pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
+    let operator = Operator::resume(form, &World::new(scenario), Continuity::Unbroken, SignedDuration::ZERO);
+    run_on(scenario, operator, form)
+}
 
 /// One operator process, from its start until it exits.
 pub(crate) struct Operator {
@@ -36,7 +44,7 @@ pub(crate) struct Operator {
     forecasters: BTreeMap<String, Forecaster>,
     target_uid: Option<u32>,
     /// Whether the last status write succeeded or was unnecessary.
-    pub(crate) flushed: bool,
+    flushed: bool,
     /// Whether the last decision causes a Warning about its data.
     pub(crate) warns: bool,
     /// The offset of the operator's clock from the scenario's time.
@@ -75,26 +83,36 @@ impl<'a> Host for Turn<'a> {
     }
 }
 
-/// The result of one evaluation.
-pub(crate) struct Outcome {
-    pub(crate) from: Replicas,
-    pub(crate) to: Replicas,
-    pub(crate) wants: Option<Replicas>,
-    pub(crate) because: Vec<String>,
-    pub(crate) next: Next,
-    pub(crate) summary: Option<String>,
+impl Subject for Operator {
+    fn start(&mut self, world: &World, continuity: Continuity, now: SignedDuration) {
+        *self = Self::resume(self.form, world, continuity, now);
+    }
+
+    fn stop(&mut self, _: bool) -> bool {
+        self.flushed
+    }
+
+    fn evaluate(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
+        let outcome = self.reconcile(world, now);
+        self.write_status(world);
+        match self.form {
+            Form::Uninterrupted => {}
+            Form::ThroughText => self.history = through_text(&self.history),
+        }
+        outcome
+    }
 }
 
 impl Operator {
     /// Starts a process, which restores the history from the autoscaler's status.
     pub(crate) fn resume(form: Form, world: &World, continuity: Continuity, now: SignedDuration) -> Self {
-        let status = world.object.status.as_ref();
+        let (spec, status) = (&world.object.spec, world.object.status.as_ref());
         let stored = status.map_or(Stored::Nothing, |status| Stored::Memory {
             text: &status.history,
             last_replicas: status.last_replicas,
         });
         let clock = world.clock;
-        let allowed = allowed_skew(world.object.spec.interval);
+        let allowed = allowed_skew(spec.compiled.policy.interval);
         let at = time::timestamp(now + clock);
         let mut history = History::resume(stored, continuity, at, allowed);
         let readiness = status.and_then(|status| status.readiness.as_deref());
@@ -108,11 +126,11 @@ impl Operator {
             history.sleep.idle_since = status.and_then(|status| status.idle_since);
         }
         let mut forecasters = BTreeMap::new();
-        for metric in &world.object.spec.metrics {
-            let mut forecasts = world.object.spec.forecasts.iter();
-            if let Some(forecast) = forecasts.find(|forecast| forecast.metric == metric.policy.name) {
-                forecasters.insert(forecast.metric.clone(), forecast.learn(metric, &world.series, now));
-            }
+        for forecast in spec.settings.iter().filter_map(|setting| setting.forecast.as_ref()) {
+            let name = &forecast.metric;
+            let policy = spec.compiled.policy.metrics.iter().find(|it| it.name == *name);
+            let (policy, metric) = policy.zip(spec.metric(name)).expect("a forecast names a metric");
+            forecasters.insert(name.clone(), forecast.learn(policy, metric, &world.series, now));
         }
         let stored_loss = status.and_then(|status| status.readiness_loss.as_deref());
         let not_ready_since = status.and_then(|status| status.not_ready_since);
@@ -134,20 +152,9 @@ impl Operator {
         }
     }
 
-    /// Runs one evaluation and writes the status.
-    pub(crate) fn evaluate(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
-        let outcome = self.reconcile(world, now);
-        self.write_status(world);
-        match self.form {
-            Form::Uninterrupted => {}
-            Form::ThroughText => self.history = through_text(&self.history),
-        }
-        outcome
-    }
-
     fn reconcile(&mut self, world: &mut World, now: SignedDuration) -> Outcome {
         let replicas = world.target.replicas;
-        if world.object.mode == Mode::Paused {
+        if world.object.spec.mode == Mode::Paused {
             self.history.acting = false;
             return Outcome::blocked(replicas, reasons::PAUSED);
         }
@@ -156,7 +163,7 @@ impl Operator {
             self.readiness_loss = ReadinessLoss::default();
         }
         self.target_uid = Some(world.target.uid);
-        let spec = world.object.spec.compiled();
+        let spec = world.object.spec.compiled.clone();
         let target = self.observe(&spec, world, now);
         let health = &self.health;
         let mut turn = Turn {
@@ -173,7 +180,7 @@ impl Operator {
         let decision = outcome.expect("no scenario abandons an evaluation").decision;
         self.warns =
             decision.has_data_fault() && !matches!(decision.merged(), Some((_, wanted)) if wanted > decision.current);
-        if let Some((from, to)) = decision.change().filter(|_| world.object.mode == Mode::Active) {
+        if let Some((from, to)) = decision.change().filter(|_| world.object.spec.mode == Mode::Active) {
             let change = Change {
                 from,
                 to,
@@ -200,7 +207,7 @@ impl Operator {
         let target = &world.target;
         self.rollouts_since = target.rollout().map(|_| self.rollouts_since.unwrap_or(self.clock(now)));
         let skew = world.skew + self.clock;
-        let has_pods = world.object.spec.metrics.iter().any(|metric| metric.per_pod);
+        let has_pods = spec.metrics.iter().any(CompiledMetric::is_per_pod);
         let started = self.readiness_loss.started();
         Target {
             now: self.clock(now),
@@ -213,7 +220,7 @@ impl Operator {
                 rollout: target.rollout(),
                 rollouts_since: self.rollouts_since,
                 clock_skew: (skew.abs() > allowed_skew(spec.policy.interval)).then_some(skew),
-                standing: match world.object.mode {
+                standing: match world.object.spec.mode {
                     Mode::Active => Standing::Acts,
                     Mode::DryRun | Mode::Paused => Standing::Reports,
                 },
@@ -298,36 +305,4 @@ fn through_text(history: &History) -> History {
     back.had_outage = history.had_outage;
     back.has_late_samples = history.has_late_samples;
     back
-}
-
-impl Outcome {
-    fn from_decision(decision: &Decision) -> Self {
-        let unprobed = decision.needs_probe && decision.metrics().any(|step| step.reading.is_unprobed());
-        assert!(!unprobed, "every reading is probed before a change is decided");
-        Self {
-            from: decision.current,
-            to: decision.desired,
-            wants: decision
-                .merged()
-                .map(|(_, wanted)| wanted)
-                .filter(|wanted| *wanted != decision.desired),
-            because: reasons::for_decision(decision),
-            next: decision
-                .next_change
-                .map_or(Next::Never, |at| Next::At(time::since_zero(at))),
-            summary: Some(explain::summary(decision)),
-        }
-    }
-
-    /// Returns the outcome of an evaluation that made no decision.
-    fn blocked(replicas: Replicas, reason: &str) -> Self {
-        Self {
-            from: replicas,
-            to: replicas,
-            wants: None,
-            because: vec![reason.to_owned()],
-            next: Next::Never,
-            summary: None,
-        }
-    }
 }

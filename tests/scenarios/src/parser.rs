@@ -6,17 +6,17 @@
 //!
 //! ```text
 //! policy                                          # omitted settings have the defaults of the CRD
-//!     bounds MIN MAX [idle TIME]                  # required, as is a metric or a queue; `idle` with a MIN of 0
+//!     bounds MIN MAX [idle TIME]                  # `idle` is cooldown.scaleToZeroSeconds
 //!     interval TIME
-//!     metric NAME value|averageValue N of QUERY [whenMissing ?] [whenNaN ?] [lookBack TIME] [maxSampleAge TIME]
-//!         [perPod] [dataChecks ?]                 # on the same line
-//!     scaleUp|scaleDown [window TIME] [tolerance N] [select ?] [pods|percent N per TIME]...
+//!     metric NAME value|averageValue N of QUERY [orZero] [lookBack TIME] [maxSampleAge TIME] [perPod] [FIELD VALUE]...
+//!     scaleUp|scaleDown [window TIME] [tolerance N] [select VALUE] [pods|percent N per TIME]...
 //!     cooldown [up TIME] [down TIME]
 //!     fallback after TIME minReplicas N
 //!     schedule NAME min|max N from TIME until TIME
 //!     forecast NAME readyAfter TIME usually N [then N at TIME]...   # for one metric, with the load of every earlier day
-//!     cap QUERY                                   # maxReplicasFrom; `source ... for cap` sets how it responds
-//!     queue FIELD VALUE...                        # spec.queue, with the fields of the CRD
+//!     cap QUERY                                   # maxReplicasFrom
+//!     FIELD VALUE                                 # any other field of the CRD, such as `mode DryRun`
+//!     FIELD FIELD VALUE...                        # an object, such as `busyPods query jobs maxWaitSeconds 60`
 //! load TIME                                       # the time between two samples
 //!     NAME{LABEL="VALUE"} SAMPLE...               # as promtool writes them: 5  5x3  0+10x3  _  _x3  stale
 //! event TIME replicas N                           # the user sets spec.replicas
@@ -25,20 +25,23 @@
 //! event TIME rollout N of N [until TIME]          # updated replicas, all replicas, and when it counts as stuck
 //! event TIME rollout unobserved|over              # the newest spec is not observed yet, or the rollout has ended
 //! event TIME pods ? web-0...                      # the state of these pods
-//! event TIME source answers|warns|? [for NAME]    # how Prometheus responds, for one metric or for all
+//! event TIME source answers|warns|? [for NAME]    # how Prometheus responds, for one query or for all
 //! event TIME skew [-]TIME                         # between the clocks of the operator and the API server
 //! event TIME clock [-]TIME                        # how far ahead the clock of the next operator is
-//! event TIME mode|status ?                        # the mode; whether the API server accepts a status
+//! event TIME status ?                             # whether the API server accepts a status
 //! event TIME policy SETTING                       # replaces a setting; all but interval and forecast
 //! event TIME restart graceful|crash for TIME      # how the operator ends, and how long no other one runs
 //! at TIME N [-> N] [wants N] because WORD... [next TIME|never]
 //!     summary [not] "TEXT"                        # the summary contains TEXT; " ... " in it matches any text
+//! at TIME N [-> N]                                # in `status/`, with any number of the following lines
+//!     FIELD [not] ["TEXT"]                        # a field of the stored status, or one of its items
+//!     TYPE STATUS REASON [not] ["TEXT"]           # a condition, with its message
+//!     Normal|Warning REASON [not] ["TEXT"]        # an event since the last `at`; every Warning must be named
 //! ```
 //!
-//! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy` and `mode`, and at the end
-//!   of a `restart`. An `at` at another time is an error. So let schedules start and end at such times.
-//! - **The wake check** of R25 always passes.
-//! - **Queries** are a selector, its `rate`, or the `sum` of either.
+//! - **Evaluations** run at zero, at every multiple of the interval, at once after `policy`, and at the end of a
+//!   `restart`. An `at` at another time is an error. So let schedules start and end at such times.
+//! - **Queries** are a selector, its `rate`, or the `sum` of either. `orZero` appends `or vector(0)`.
 //! - **The target** is the StatefulSet `web` in the namespace `default`, with one pod for each replica. A metric with
 //!   `perPod` reads series such as `load{namespace="default",pod="web-0"}`. Pods that exist at 0s are a day old.
 //! - **Counts**: `4` means that the replicas stay at four, and `4 -> 6` that they change. `wants` is the largest
@@ -48,7 +51,6 @@
 //!   reading and their reasons.
 
 mod policy;
-mod promql;
 mod series;
 #[cfg(test)]
 mod tests;
@@ -82,7 +84,7 @@ fn scenario(written: Written<'_>) -> Result<Scenario, ParseError> {
         series,
         timeline: text::timeline(line, parts, |part| entry(line, part))?,
     };
-    check_metric_names(&scenario)?;
+    check_events(&scenario)?;
     Ok(scenario)
 }
 
@@ -114,22 +116,22 @@ fn entry(title: usize, part: Statement<'_>) -> Result<(Mark, Entry), ParseError>
     }
 }
 
-/// Checks that every `source ... for NAME` event names a metric of the policy.
-fn check_metric_names(scenario: &Scenario) -> Result<(), ParseError> {
+/// Checks that every edit leaves a valid spec, and that every `source ... for NAME` names one of its queries.
+fn check_events(scenario: &Scenario) -> Result<(), ParseError> {
     let mut spec = scenario.spec.clone();
     for entry in &scenario.timeline {
         let Entry::Event(Event { line, happening, .. }) = entry else {
             continue;
         };
         match happening {
-            TimelineEvent::Policy(setting) => spec.set(setting.clone()),
-            TimelineEvent::Source {
-                metric: Some(metric), ..
-            } if spec.query(metric).is_none() => {
+            TimelineEvent::Policy(setting) => {
+                spec = spec.with(setting).map_err(|error| policy::invalid(*line, &error))?;
+            }
+            TimelineEvent::Source { metric: Some(name), .. } if spec.metric(name).is_none() => {
                 return Err(ParseError::new(
                     *line,
                     "a metric of the policy",
-                    Found::Text(metric.clone()),
+                    Found::Text(name.clone()),
                 ));
             }
             _ => {}

@@ -6,18 +6,19 @@ use autoscaler_core::Replicas;
 use autoscaler_core::per_pod::{Pod, PodPhase, PodReady};
 use jiff::SignedDuration;
 
-use crate::probe::STATEFUL_SET;
 use crate::scenario::PodState;
+use crate::spec::STATEFUL_SET;
 use crate::time;
 
 /// The age of the pods that exist at time zero.
 const LONG: SignedDuration = SignedDuration::from_hours(24);
 
 /// The target's pods, by ordinal.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Pods(BTreeMap<u32, Seen>);
 
 /// The state of one pod.
+#[derive(Debug)]
 struct Seen {
     state: PodState,
     /// The pod's start time, which may be in the future.

@@ -13,13 +13,8 @@ use autoscaler_promql::{Leaf, ProbeContext, QueryResult};
 use futures::FutureExt;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::scenario::Metric;
 use crate::series::{LOOKBACK_DELTA, Labels, Selector, Series};
-
-/// The namespace of every scenario's target.
-pub const NAMESPACE: &str = "default";
-/// The name of every scenario's target. Its pods are `web-0`, `web-1` and so on.
-pub const STATEFUL_SET: &str = "web";
+use crate::spec::{Metric, NAMESPACE, STATEFUL_SET};
 
 const NOW: SignedDuration = SignedDuration::ZERO;
 
@@ -45,7 +40,13 @@ impl<'a> Probes<'a> {
         let has_only_others =
             matches!(result.reading, Reading::Missing { .. }) && self.metric.query.finds_any(self.series, self.at);
         let may_be_zero = !(is_warned || has_only_others && context.is_checked);
-        let checked = checks::after_query(self, self.metric.planned.plan().ok(), result, may_be_zero, context);
+        let checked = checks::after_query(
+            self,
+            self.metric.compiled.query.plan().ok(),
+            result,
+            may_be_zero,
+            context,
+        );
         let mut checked = at_once(checked);
         if is_warned {
             checked.warn();
@@ -55,7 +56,7 @@ impl<'a> Probes<'a> {
 
     /// Runs the checks before a change of the replica count.
     pub fn before_change(&self, measured: Measured, context: &ProbeContext) -> Measured {
-        match self.metric.planned.plan() {
+        match self.metric.compiled.query.plan() {
             Ok(plan) if measured.reading.is_unprobed() => at_once(checks::before_change(self, plan, measured, context)),
             _ => measured,
         }
@@ -70,17 +71,18 @@ impl<'a> Probes<'a> {
     }
 
     fn evaluate(&self, series: &[Series], at: SignedDuration, pods: &BTreeSet<String>) -> QueryResult {
-        if self.metric.per_pod {
+        if self.metric.is_per_pod() {
             self.metric.query.read_pods(series, at, pods)
         } else {
             self.metric.query.read(series, at).into()
         }
     }
 
-    fn leaf(&self) -> &Leaf {
+    pub(crate) fn leaf(&self) -> &Leaf {
         &self
             .metric
-            .planned
+            .compiled
+            .query
             .plan()
             .expect("only a planned query is probed")
             .leaves[0]
@@ -136,7 +138,7 @@ impl<'a> Probes<'a> {
             newest: samples().map(|sample| at - sample.at).min(),
             oldest: samples().map(|sample| at - sample.at).max(),
             suppliers: suppliers(at),
-            suppliers_before: suppliers(at - self.metric.look_back()),
+            suppliers_before: suppliers(at - self.metric.compiled.query.look_back()),
             pods: own_pods(samples().map(|sample| (sample.labels, at - sample.at))),
             // Only a status message uses this field.
             lacks_up: false,
@@ -173,7 +175,7 @@ impl<'a> Store for Probes<'a> {
         let is_in_namespace = |labels: &Labels| labels.get("namespace").is_some_and(|name| name == NAMESPACE);
         let is_of_own_pod = |labels: &Labels| is_in_namespace(labels) && own_pod(labels).is_some();
         let narrower: [&dyn Fn(&Labels) -> bool; 2] = [&is_of_own_pod, &is_in_namespace];
-        for is_in_scope in narrower.into_iter().filter(|_| self.metric.per_pod) {
+        for is_in_scope in narrower.into_iter().filter(|_| self.metric.is_per_pod()) {
             let scope: Vec<_> = all
                 .iter()
                 .copied()
@@ -355,7 +357,7 @@ impl<'a> Store for Probes<'a> {
         let (adjustment, ago) = (correction.selectors[0], correction.ago);
         let at = self.at - adjustment.delay - ago;
         let pods = self.series.iter().filter_map(|series| own_pod(&series.labels));
-        let pods = pods.filter(|_| self.metric.per_pod).map(str::to_owned).collect();
+        let pods = pods.filter(|_| self.metric.is_per_pod()).map(str::to_owned).collect();
         // On Prometheus, `fades_rates` changes nothing.
         let Some(within) = adjustment
             .living_within

@@ -1,4 +1,7 @@
-//! Evaluates the queries of a scenario as Prometheus would: a selector, its rate, or the sum of either.
+//! Evaluates the queries of a scenario as Prometheus would: a selector, its rate, or the sum of either, with an
+//! optional `or vector(0)`.
+
+pub(crate) mod parse;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,8 +9,8 @@ use autoscaler_core::{Evidence, Failure, FailureClass, Quantity, Reading};
 use autoscaler_promql::QueryResult;
 use jiff::SignedDuration;
 
-use crate::probe::NAMESPACE;
-use crate::series::{LOOKBACK_DELTA, Labels, NAME, Selector, Series};
+use crate::series::{Labels, NAME, Selector, Series};
+use crate::spec::NAMESPACE;
 
 /// The parsed query of a metric.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +19,8 @@ pub struct Query {
     pub text: String,
     /// Whether the series are summed.
     pub sum: bool,
+    /// Whether the query ends in `or vector(0)`.
+    pub or_zero: bool,
     /// The selector of the series.
     pub selector: Selector,
     /// The range of `rate`, if the query uses it.
@@ -23,14 +28,9 @@ pub struct Query {
 }
 
 impl Query {
-    /// Returns the query's own lookback. A query that cannot be planned gets that of an instant selector.
-    pub fn look_back(&self) -> SignedDuration {
-        self.range.filter(|_| self.is_probeable()).unwrap_or(LOOKBACK_DELTA)
-    }
-
     /// Returns whether age and coverage can be probed. A selector without a metric name could match anything, so it
     /// cannot.
-    pub fn is_probeable(&self) -> bool {
+    fn is_probeable(&self) -> bool {
         self.selector.matchers.contains_key(NAME)
     }
 
@@ -123,7 +123,7 @@ impl Query {
             .into_iter()
             .map(|(_, value)| value)
             .collect();
-        if self.sum && !values.is_empty() {
+        if self.sum && !values.is_empty() || self.or_zero && values.is_empty() {
             return vec![values.iter().sum()];
         }
         values

@@ -1,14 +1,14 @@
-//! Runs a scenario, and compares each decision with its `at` statement.
+//! Runs a scenario, and compares each outcome with its `at` statement.
 
 use std::fmt;
 
 use autoscaler_core::Continuity;
 use jiff::SignedDuration;
 
-use crate::operator::{Operator, Outcome};
-use crate::scenario::{At, Entry, Event, Next, Scenario, TimelineEvent};
+use crate::outcome::Outcome;
+use crate::scenario::{At, Entry, Event, Scenario, TimelineEvent};
+use crate::time;
 use crate::world::World;
-use crate::{text, time};
 
 /// The way in which a scenario is run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,13 +48,27 @@ impl fmt::Display for Mismatch {
     }
 }
 
+/// The part of the operator that a scenario tests.
+pub trait Subject {
+    /// Starts a process, which restores its state from the stored status.
+    fn start(&mut self, world: &World, continuity: Continuity, now: SignedDuration);
+    /// Ends the process, and returns whether its status is stored.
+    fn stop(&mut self, is_graceful: bool) -> bool;
+    /// Runs one evaluation, which may scale the target, and writes the status.
+    fn evaluate(&mut self, world: &mut World, now: SignedDuration) -> Outcome;
+    /// Returns the stored status, and the events since the last call, each as a key and a text.
+    fn facts(&mut self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+}
+
 /// Runs a scenario, and returns its mismatches. An empty list means that it passed.
-pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
+pub fn run_on(scenario: &Scenario, operator: impl Subject, form: Form) -> Vec<Mismatch> {
     let mut run = Run {
         world: World::new(scenario),
-        operator: Operator::resume(form, &World::new(scenario), Continuity::Unbroken, SignedDuration::ZERO),
+        operator,
         form,
-        interval: scenario.spec.interval.duration(),
+        interval: scenario.spec.compiled.policy.interval.duration(),
         due: SignedDuration::ZERO,
         starts: Some(Continuity::Unbroken),
     };
@@ -68,9 +82,9 @@ pub fn run(scenario: &Scenario, form: Form) -> Vec<Mismatch> {
     mismatches
 }
 
-struct Run {
+struct Run<S> {
     world: World,
-    operator: Operator,
+    operator: S,
     form: Form,
     interval: SignedDuration,
     /// The time of the next evaluation.
@@ -79,13 +93,13 @@ struct Run {
     starts: Option<Continuity>,
 }
 
-impl Run {
+impl<S: Subject> Run<S> {
     fn happen(&mut self, event: &Event) {
         self.evaluate_until(event.time);
         self.world.happen(event);
         match event.happening {
             TimelineEvent::Restart { graceful, down } => {
-                let unbroken = graceful && self.operator.flushed && down <= self.interval;
+                let unbroken = self.operator.stop(graceful) && graceful && down <= self.interval;
                 self.due = event.time + down;
                 self.starts = Some(if unbroken {
                     Continuity::Unbroken
@@ -94,9 +108,8 @@ impl Run {
                 });
             }
             // An edit of the spec triggers an evaluation at once.
-            TimelineEvent::Policy(_) | TimelineEvent::Mode(_) if self.starts.is_none() => self.due = event.time,
+            TimelineEvent::Policy(_) if self.starts.is_none() => self.due = event.time,
             TimelineEvent::Policy(_)
-            | TimelineEvent::Mode(_)
             | TimelineEvent::Replicas(_)
             | TimelineEvent::Recreated(_)
             | TimelineEvent::Ready(_)
@@ -112,11 +125,12 @@ impl Run {
     fn check(&mut self, at: &At) -> Option<Mismatch> {
         self.evaluate_until(at.time);
         let found = if self.due == at.time {
-            let outcome = self.evaluate();
-            if is_met(at, &outcome) {
+            let mut outcome = self.evaluate();
+            outcome.facts.extend(self.operator.facts());
+            if outcome.meets(at) {
                 return None;
             }
-            sentence(at.time, &outcome)
+            outcome.statement(at)
         } else {
             format!(
                 "no evaluation at {}; the next is at {}",
@@ -127,7 +141,7 @@ impl Run {
         Some(Mismatch {
             line: at.line,
             form: self.form,
-            expected: expected(at),
+            expected: at.text.clone(),
             found,
         })
     }
@@ -143,7 +157,7 @@ impl Run {
     fn evaluate(&mut self) -> Outcome {
         let now = self.due;
         if let Some(continuity) = self.starts.take() {
-            self.operator = Operator::resume(self.form, &self.world, continuity, now);
+            self.operator.start(&self.world, continuity, now);
         }
         let ticks = now.as_secs() / self.interval.as_secs() + 1;
         self.due = SignedDuration::from_secs(ticks * self.interval.as_secs());
@@ -151,62 +165,10 @@ impl Run {
     }
 }
 
-/// Returns whether the outcome matches. `next` and `summary` are optional, and `summary` may match a part of the text.
-fn is_met(at: &At, outcome: &Outcome) -> bool {
-    let Outcome {
-        from,
-        to,
-        wants,
-        because,
-        next,
-        summary,
-    } = outcome;
-    (at.from, at.to, at.wants) == (*from, *to, *wants)
-        && at.because == *because
-        && at.next.is_none_or(|expected| expected == *next)
-        && at.summary.as_ref().is_none_or(|check| {
-            let is_met = |summary: &String| text::contains_parts(summary, &check.pattern) != check.is_negated;
-            summary.as_ref().is_some_and(is_met)
-        })
-}
-
-/// Formats the expectation of an `at`.
-fn expected(at: &At) -> String {
-    let outcome = Outcome {
-        from: at.from,
-        to: at.to,
-        wants: at.wants,
-        because: at.because.clone(),
-        next: at.next.unwrap_or(Next::Never),
-        summary: None,
-    };
-    let summary = at.summary.as_ref().map(|check| {
-        let not = if check.is_negated { " not" } else { "" };
-        format!(" summary{not} {:?}", check.pattern)
-    });
-    sentence(at.time, &outcome) + &summary.unwrap_or_default()
-}
-
-/// Formats an outcome as an `at` statement.
-fn sentence(time: SignedDuration, outcome: &Outcome) -> String {
-    let mut words = vec![format!("at {} {}", time::text(time), outcome.from)];
-    if outcome.to != outcome.from {
-        words.push(format!("-> {}", outcome.to));
-    }
-    words.extend(outcome.wants.map(|wants| format!("wants {wants}")));
-    words.push(format!("because {}", outcome.because.join(" ")));
-    words.push(match outcome.next {
-        Next::At(next) => format!("next {}", time::text(next)),
-        Next::Never => "next never".to_owned(),
-    });
-    words.extend(outcome.summary.as_ref().map(|summary| format!("summary {summary:?}")));
-    words.join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::parse;
+    use crate::{parse, run};
 
     /// Returns the mismatches of `ats` for three replicas with a load of 300 that rises to 500 at the third sample.
     fn mismatches(ats: &str) -> Vec<String> {
@@ -231,10 +193,10 @@ mod tests {
     fn runner_reports_a_mismatch_if_any_part_of_an_expectation_is_wrong() {
         // The wording of the summary is not under test here.
         let mismatches = |ats: &str| -> Vec<String> {
-            let cut = |text: &String| text.rsplit_once(" summary ").unwrap().0.to_owned();
+            let cut = |text: &String| text.rsplit_once("\n    summary ").unwrap().0.to_owned();
             mismatches(ats).iter().map(cut).collect()
         };
-        let found = "\n     found: at 30s 3 -> 5 because above-target next never";
+        let found = "\n     found: at 30s 3 -> 5 because above-target";
         for wrong in [
             "3 because above-target",
             "3 -> 4 because above-target",
@@ -243,13 +205,12 @@ mod tests {
             "3 -> 5 because below-target",
             "3 -> 5 because above-target scale-up-policies",
         ] {
-            let expected = format!("8\n  expected: at 30s {wrong} next never{found}");
+            let expected = format!("8\n  expected: at 30s {wrong}{found}");
             assert_eq!(mismatches(&format!("at 30s {wrong}")), [expected], "{wrong}");
         }
         let next = format!("8\n  expected: at 30s 3 -> 5 because above-target next 1m{found}");
         assert_eq!(mismatches("at 30s 3 -> 5 because above-target next 1m"), [next]);
-        let summary =
-            format!("8\n  expected: at 30s 3 -> 5 because above-target next never summary \"other metric\"{found}");
+        let summary = format!("8\n  expected: at 30s 3 -> 5 because above-target\n    summary \"other metric\"{found}");
         assert_eq!(
             mismatches("at 30s 3 -> 5 because above-target\n summary \"other metric\""),
             [summary]
@@ -268,14 +229,14 @@ mod tests {
 
     #[test]
     fn expectation_at_a_time_without_an_evaluation_is_reported_as_a_mismatch() {
-        let report = "8\n  expected: at 20s 3 because within-tolerance next never\n     found: no evaluation at 20s; the next \
+        let report = "8\n  expected: at 20s 3 because within-tolerance\n     found: no evaluation at 20s; the next \
                     is at 30s";
         assert_eq!(mismatches("at 20s 3 because within-tolerance"), [report]);
     }
 
     #[test]
     fn no_evaluation_runs_while_the_operator_is_down() {
-        let report = "9\n  expected: at 15s 3 because within-tolerance next never\n     found: no evaluation at 15s; the next \
+        let report = "9\n  expected: at 15s 3 because within-tolerance\n     found: no evaluation at 15s; the next \
                     is at 42s";
         let ats =
             "event 12s restart crash for 30s\nat 15s 3 because within-tolerance\nat 42s 3 -> 5 because above-target";

@@ -1,25 +1,13 @@
 //! The parsed and validated form of a scenario.
 
-use std::collections::BTreeMap;
-
-use autoscaler_core::schedule::{Schedule, Schedules};
-use autoscaler_core::{
-    Bounds, Cooldown, FailureClass, Fallback, MetricPolicy, Policy, Quantity, Replicas, ScalingRules, Seconds, Target,
-    TargetKind, policy,
-};
-use autoscaler_evaluation::spec::{CompiledMetric, CompiledSpec, DEFAULT_SOURCE, QueryMetric};
-use autoscaler_promql::{PlannedQuery, PodLabels, PodNames, ProbeContext, Workload};
+use autoscaler_core::{FailureClass, Replicas};
 use jiff::SignedDuration;
-use jiff::tz::TimeZone;
 
-use crate::forecast::Forecast;
-use crate::probe::{NAMESPACE, STATEFUL_SET};
-use crate::query::Query;
-use crate::queue::Queue;
 use crate::series::Series;
+use crate::spec::{Setting, Spec};
 
 /// One scenario.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub struct Scenario {
     /// The title, which is also the test's name.
     pub title: String,
@@ -33,77 +21,19 @@ pub struct Scenario {
     pub timeline: Vec<Entry>,
 }
 
-/// The spec of the autoscaler.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Spec {
-    /// `minReplicas` and `maxReplicas`.
-    pub bounds: Bounds,
-    /// Time between evaluations.
-    pub interval: Seconds,
-    /// The metrics, in the user's order.
-    pub metrics: Vec<Metric>,
-    /// `behavior.scaleUp`.
-    pub scale_up: ScalingRules,
-    /// `behavior.scaleDown`.
-    pub scale_down: ScalingRules,
-    /// The cooldowns after a change.
-    pub cooldown: Cooldown,
-    /// The minimum replicas during a metric outage.
-    pub fallback: Option<Fallback>,
-    /// The schedules, by name.
-    pub schedules: BTreeMap<String, Schedule>,
-    /// The forecasts of the metrics that have one.
-    pub forecasts: Vec<Forecast>,
-    /// The query of `maxReplicasFrom`, as a metric named `cap`.
-    pub cap: Option<Metric>,
-    /// `spec.queue`.
-    pub queue: Option<Queue>,
-}
+impl Scenario {
+    /// Returns whether it checks the status and the events instead of the reasons of a decision.
+    pub fn is_status_scenario(&self) -> bool {
+        self.ats().all(|at| at.because.is_empty())
+    }
 
-/// One metric.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Metric {
-    /// The metric as the core receives it.
-    pub policy: MetricPolicy,
-    /// The query, for the scenario's own evaluation.
-    pub query: Query,
-    /// The same query as the operator plans it.
-    pub planned: PlannedQuery,
-    /// The `lookBack` setting, if given.
-    pub look_back: Option<SignedDuration>,
-    /// The maximum age of a sample.
-    pub max_sample_age: SignedDuration,
-    /// Whether the query has one series for each pod.
-    pub per_pod: bool,
-    /// Whether the data checks run: false with `dataChecks Disabled`.
-    pub is_checked: bool,
-}
-
-/// One setting of a policy.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Setting {
-    /// `bounds`.
-    Bounds(Bounds),
-    /// `interval`.
-    Interval(Seconds),
-    /// `metric`, which replaces the metric of the same name or adds a new one.
-    Metric(Box<Metric>),
-    /// `scaleUp`.
-    ScaleUp(ScalingRules),
-    /// `scaleDown`.
-    ScaleDown(ScalingRules),
-    /// `cooldown`.
-    Cooldown(Cooldown),
-    /// `fallback`.
-    Fallback(Fallback),
-    /// `schedule`, which replaces the schedule of the same name or adds a new one.
-    Schedule(String, Schedule),
-    /// `forecast`.
-    Forecast(Forecast),
-    /// `cap`.
-    Cap(Box<Metric>),
-    /// `queue`.
-    Queue(Queue),
+    /// Returns the `at` statements.
+    pub fn ats(&self) -> impl Iterator<Item = &At> {
+        self.timeline.iter().filter_map(|entry| match entry {
+            Entry::At(at) => Some(at),
+            Entry::Event(_) => None,
+        })
+    }
 }
 
 /// One statement of the timeline.
@@ -155,8 +85,6 @@ pub enum TimelineEvent {
     Skew(SignedDuration),
     /// The clock of the next operator to start is ahead by this much.
     Clock(SignedDuration),
-    /// The mode is edited.
-    Mode(Mode),
     /// A setting of the policy is edited.
     Policy(Setting),
     /// The API server starts or stops accepting status writes.
@@ -228,22 +156,13 @@ pub enum Answers {
     Fails(FailureClass),
 }
 
-/// The mode of the autoscaler.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
-    /// The autoscaler decides and scales.
-    Active,
-    /// The autoscaler decides and reports, but does not scale.
-    DryRun,
-    /// The autoscaler neither decides nor scales.
-    Paused,
-}
-
 /// An `at` statement: the expected outcome of one evaluation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct At {
     /// The line number, counted from 1.
     pub line: usize,
+    /// The statement, without its comments.
+    pub text: String,
     /// The time of the evaluation.
     pub time: SignedDuration,
     /// The replica count before the evaluation.
@@ -252,20 +171,22 @@ pub struct At {
     pub to: Replicas,
     /// The proposal before any limit, if it differs from `to`.
     pub wants: Option<Replicas>,
-    /// The reasons, from [`crate::reasons`].
+    /// The reasons, from [`crate::reasons`]. A status scenario has none.
     pub because: Vec<String>,
     /// The expected time of a change that is held back, if the statement gives one.
     pub next: Option<Next>,
-    /// The check of the summary, if the statement has one.
-    pub summary: Option<SummaryCheck>,
+    /// The indented lines.
+    pub checks: Vec<Check>,
 }
 
-/// A `summary` line below an `at`.
+/// A line below an `at`, which looks for one of the outcome's facts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SummaryCheck {
-    /// The pattern for [`crate::text::contains_parts`].
+pub struct Check {
+    /// The fact's key, such as `summary` or `Ready True Paused`.
+    pub key: String,
+    /// The pattern of its text, for [`crate::text::contains_parts`].
     pub pattern: String,
-    /// Whether the summary must not contain the pattern.
+    /// Whether there must be no such fact.
     pub is_negated: bool,
 }
 
@@ -276,116 +197,4 @@ pub enum Next {
     At(SignedDuration),
     /// No change is held back, or its time is unknown.
     Never,
-}
-
-impl Metric {
-    /// Returns the `lookBack` setting, or else the query's own lookback.
-    pub fn look_back(&self) -> SignedDuration {
-        self.look_back.unwrap_or_else(|| self.query.look_back())
-    }
-
-    /// Returns the context of the data checks for this metric of the scenarios' StatefulSet.
-    pub fn context(&self, workload: Workload) -> ProbeContext {
-        let policy = &self.policy;
-        ProbeContext {
-            is_checked: self.is_checked,
-            when_missing: Some(policy.when_missing),
-            when_nan: policy.when_nan,
-            per_pod: self.per_pod.then(PodLabels::default),
-            can_estimate: policy.target.map(Target::kind) == Some(TargetKind::AverageValue),
-            has_lock: self.is_checked && policy.target.is_some(),
-            namespace: NAMESPACE.to_owned(),
-            pod_names: Some(PodNames::for_stateful_set(STATEFUL_SET)),
-            workload,
-            ..ProbeContext::new(self.max_sample_age)
-        }
-    }
-
-    fn compiled(&self) -> QueryMetric {
-        QueryMetric {
-            name: self.policy.name.clone(),
-            query: self.planned.clone(),
-            source: DEFAULT_SOURCE.to_owned(),
-            checks: self.context(Workload::default()),
-        }
-    }
-}
-
-impl Spec {
-    /// Replaces one setting.
-    pub fn set(&mut self, setting: Setting) {
-        match setting {
-            Setting::Bounds(bounds) => self.bounds = bounds,
-            Setting::Interval(interval) => self.interval = interval,
-            Setting::Metric(metric) => {
-                let same = self
-                    .metrics
-                    .iter_mut()
-                    .find(|old| old.policy.name == metric.policy.name);
-                match same {
-                    Some(old) => *old = *metric,
-                    None => self.metrics.push(*metric),
-                }
-            }
-            Setting::ScaleUp(rules) => self.scale_up = rules,
-            Setting::ScaleDown(rules) => self.scale_down = rules,
-            Setting::Cooldown(cooldown) => self.cooldown = cooldown,
-            Setting::Fallback(fallback) => self.fallback = Some(fallback),
-            Setting::Schedule(name, schedule) => drop(self.schedules.insert(name, schedule)),
-            Setting::Forecast(forecast) => self.forecasts.push(forecast),
-            Setting::Cap(query) => self.cap = Some(*query),
-            Setting::Queue(queue) => self.queue = Some(queue),
-        }
-    }
-
-    /// Returns the metric, the cap or the query of the queue that has this name.
-    pub(crate) fn query(&self, name: &str) -> Option<&Metric> {
-        let of_queue = self.queue.iter().flat_map(|queue| &queue.queries);
-        let mut all = self.metrics.iter().chain(&self.cap).chain(of_queue);
-        all.find(|it| it.policy.name == name)
-    }
-
-    /// Returns the spec as an evaluation takes it.
-    pub(crate) fn compiled(&self) -> CompiledSpec {
-        let compile = |it: &Metric| CompiledMetric::Query(Box::new(it.compiled()));
-        let (mut policy, mut metrics): (_, Vec<_>) = (self.policy(), self.metrics.iter().map(compile).collect());
-        if let Some(queue) = &self.queue {
-            let compiled = queue.compile(self.bounds.sleeps_after().is_some(), &self.scale_up);
-            let compiled = compiled.expect("the parser has validated the queue");
-            metrics.extend(compiled.metrics.iter().cloned());
-            policy.metrics.extend(compiled.policy.metrics);
-            policy.queue = compiled.policy.queue;
-        }
-        // With a forecast, the schedules' minimums start early.
-        let lead = self.forecasts.iter().map(|forecast| forecast.ready_after).max();
-        let list = self.schedules.values().cloned().collect();
-        CompiledSpec {
-            schedules: Some(Schedules::new(TimeZone::UTC, list, lead.unwrap_or_default()).into()),
-            cap: self.cap.as_ref().map(|cap| cap.compiled().into()),
-            is_trusted_to_wake: self.metrics.iter().any(|it| !it.per_pod && !it.is_checked),
-            ..CompiledSpec::from_policy(policy, metrics.into())
-        }
-    }
-
-    /// Returns the policy for the core.
-    fn policy(&self) -> Policy {
-        let with_activation = |metric: &Metric| {
-            let mut policy = metric.policy.clone();
-            if self.bounds.sleeps_after().is_some() && !metric.per_pod {
-                policy.target = policy.target.map(|target| target.with_activation(Quantity::ZERO));
-            }
-            policy
-        };
-        Policy {
-            bounds: self.bounds,
-            metrics: self.metrics.iter().map(with_activation).collect(),
-            scale_up: self.scale_up.clone(),
-            scale_down: self.scale_down.clone(),
-            cooldown: self.cooldown,
-            fallback: self.fallback,
-            interval: self.interval,
-            growth_settle: policy::GROWTH_SETTLE,
-            queue: None,
-        }
-    }
 }

@@ -6,7 +6,7 @@ use autoscaler_core::per_pod::{Pod, PodSamples};
 use autoscaler_core::{Cause, Failure, FailureClass, Measured, Quantity, Reading, TargetKind};
 use autoscaler_evaluation::Source;
 use autoscaler_evaluation::spec::{ApiMetric, QueryMetric, Resource};
-use autoscaler_promql::checks::{self, DOWN_AFTER, Mean};
+use autoscaler_promql::checks::{self, DOWN_AFTER, Mean, Origin};
 use autoscaler_promql::{PodNames, ProbeContext};
 use jiff::SignedDuration;
 
@@ -15,8 +15,8 @@ use crate::scenario::Answers;
 use crate::world::World;
 
 /// When the source has responded to one operator process.
-#[derive(Default)]
-pub(crate) struct Health {
+#[derive(Debug, Default)]
+pub struct Health {
     /// The time since which the source has responded without a gap (R4).
     answering_since: Cell<Option<SignedDuration>>,
     last_answer: Cell<Option<SignedDuration>>,
@@ -25,16 +25,19 @@ pub(crate) struct Health {
 }
 
 /// The source of a scenario at one time.
-#[derive(Clone, Copy)]
-pub(crate) struct ScenarioSource<'a> {
+#[derive(Debug, Clone, Copy)]
+pub struct ScenarioSource<'a> {
+    /// The series, and how the source responds.
     pub world: &'a World,
+    /// The earlier responses.
     pub health: &'a Health,
+    /// The time of the evaluation.
     pub now: SignedDuration,
 }
 
 impl<'a> ScenarioSource<'a> {
     fn probes(self, metric: &QueryMetric) -> Probes<'a> {
-        let metric = self.world.object.spec.query(&metric.name);
+        let metric = self.world.object.spec.metric(&metric.name);
         Probes {
             metric: metric.expect("the compiled spec has the scenario's metrics"),
             series: &self.world.series,
@@ -87,8 +90,9 @@ impl Source for ScenarioSource<'_> {
         checks::would_wake(&metric.query, |_| async { Ok(self.probes(metric).origin()) }).await
     }
 
-    async fn never_seen(&self, _: &QueryMetric, _: bool) -> Result<Option<String>, Failure> {
-        unreachable!("no query of a scenario has a default result")
+    async fn never_seen(&self, metric: &QueryMetric, _: bool) -> Result<Option<String>, Failure> {
+        let probes = self.probes(metric);
+        Ok((probes.origin() == Origin::NoSeries).then(|| probes.leaf().name()))
     }
 
     async fn is_not_a_total(&self, _: &QueryMetric, _: &Mean, _: &ProbeContext) -> Result<bool, Failure> {

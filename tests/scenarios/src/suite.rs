@@ -77,7 +77,7 @@ fn trial<Scenario: Send + 'static>(
 }
 
 /// Returns all `*.scale` files below a directory, sorted.
-fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();

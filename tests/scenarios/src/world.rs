@@ -1,5 +1,7 @@
 //! The simulated environment of the operator: the target, the source, and the autoscaler object with its status.
 
+mod objects;
+
 use std::collections::BTreeMap;
 
 use autoscaler_core::cap::Cap;
@@ -7,38 +9,42 @@ use autoscaler_core::{Replicas, Rollout};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::pods::Pods;
-use crate::scenario::{Answers, Event, Mode, Readiness, RolloutSeen, Scenario, Spec, TimelineEvent};
+use crate::scenario::{Answers, Event, Readiness, RolloutSeen, Scenario, TimelineEvent};
 use crate::series::Series;
+use crate::spec::Spec;
 use crate::time;
 
 /// The current state of the environment.
-pub(crate) struct World {
+#[derive(Debug)]
+pub struct World {
     /// The series in Prometheus, including future samples.
     pub(crate) series: Vec<Series>,
     /// The autoscaler object in the API server.
-    pub(crate) object: Object,
+    pub object: Object,
     /// The scaled workload.
-    pub(crate) target: Target,
+    pub target: Target,
     /// Whether a scale-down removes unready pods first. The target of a scenario file is a StatefulSet, and does not.
     pub(crate) is_deployment: bool,
     /// The difference between the clocks of the operator and the API server.
-    pub(crate) skew: SignedDuration,
+    pub skew: SignedDuration,
     /// The clock offset of the next operator to start.
-    pub(crate) clock: SignedDuration,
+    pub clock: SignedDuration,
     source: Answers,
     source_of: BTreeMap<String, Answers>,
 }
 
 /// The autoscaler object in the API server.
-pub(crate) struct Object {
-    pub(crate) spec: Spec,
-    pub(crate) mode: Mode,
+#[derive(Debug)]
+pub struct Object {
+    /// The newest spec.
+    pub spec: Spec,
     pub(crate) status: Option<Status>,
-    pub(crate) accepts_status: bool,
+    /// Whether the API server accepts a status.
+    pub accepts_status: bool,
 }
 
 /// The state that the operator stores in the status.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     pub(crate) history: String,
     pub(crate) readiness: Option<String>,
@@ -53,9 +59,11 @@ pub(crate) struct Status {
 }
 
 /// The scaled workload.
-pub(crate) struct Target {
+#[derive(Debug)]
+pub struct Target {
     pub(crate) uid: u32,
-    pub(crate) replicas: Replicas,
+    /// `spec.replicas`.
+    pub replicas: Replicas,
     readiness: Readiness,
     /// The replicas in batches, each with its size and the time at which it is Ready, ordered by ordinal.
     batches: Vec<(Replicas, SignedDuration)>,
@@ -77,7 +85,6 @@ impl World {
             series: scenario.series.clone(),
             object: Object {
                 spec: scenario.spec.clone(),
-                mode: Mode::Active,
                 status: None,
                 accepts_status: true,
             },
@@ -109,8 +116,9 @@ impl World {
             }
             TimelineEvent::Skew(skew) => self.skew = *skew,
             TimelineEvent::Clock(ahead) => self.clock = *ahead,
-            TimelineEvent::Mode(mode) => self.object.mode = *mode,
-            TimelineEvent::Policy(setting) => self.object.spec.set(setting.clone()),
+            TimelineEvent::Policy(setting) => {
+                self.object.spec = self.object.spec.with(setting).expect("the parser has validated it");
+            }
             TimelineEvent::Status { accepted } => self.object.accepts_status = *accepted,
             TimelineEvent::Restart { .. } => {}
         }
@@ -140,7 +148,7 @@ impl Target {
     }
 
     /// Sets `spec.replicas`. A scale-down removes the highest ordinals.
-    pub(crate) fn resize(&mut self, to: Replicas, now: SignedDuration) {
+    pub fn resize(&mut self, to: Replicas, now: SignedDuration) {
         let (added, mut left) = (to.get().saturating_sub(self.replicas.get()), to.get());
         for (size, _) in &mut self.batches {
             *size = Replicas::new(size.get().min(left));

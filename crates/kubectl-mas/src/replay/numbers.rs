@@ -300,7 +300,7 @@ fn draw(Results { name, curves, .. }: &Results, file: &Path) {
 
 #[test]
 #[ignore = "needs ../shared, and takes minutes: make bench OF=forecast"]
-fn shared_inputs_forecast_saves_pod_hours_on_daily_traces() {
+fn forecast_saves_pod_hours_on_daily_traces() {
     let titles = ["tuned HPA", "forecast", "oracle"].map(|title| format!("{title:>23}   "));
     println!(
         "{:22}{}\n{:22}{}",

@@ -165,6 +165,11 @@ impl ScriptedServer {
         state.clock.get_or_insert_with(|| Clock::simulated(0)).clone()
     }
 
+    /// Gives later leaders another clock.
+    pub(crate) fn set_clock(&self, clock: Clock) {
+        self.state().clock = Some(clock);
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }

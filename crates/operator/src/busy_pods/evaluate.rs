@@ -6,13 +6,13 @@ use autoscaler_api::Mode;
 use autoscaler_core::per_pod::PodSamples;
 use autoscaler_core::removal::{Activity, RemovalInput, RemovalOrder};
 use autoscaler_core::{Decision, History, Reading, Replicas, explain};
-use autoscaler_evaluation::Evaluation;
 use autoscaler_evaluation::spec::BusyPodsSpec;
+use autoscaler_evaluation::{Evaluation, Source};
 
 use crate::autoscaler::Autoscaler;
 use crate::busy_pods::state::LastQuery;
 use crate::context::Context;
-use crate::evaluate::queries::Queries;
+use crate::evaluate::queries::QueryBackend;
 use crate::evaluate::query_deadline::QueryDeadline;
 use crate::evaluate::seen::Seen;
 use crate::workload::pods::OwnedPod;
@@ -33,6 +33,7 @@ struct PodValues {
 /// Returns the target's pods. Queries how busy they are if `decision` needs that.
 pub(crate) async fn find_busy_pods(
     context: &Context,
+    backend: &impl QueryBackend,
     autoscaler: &mut Autoscaler,
     seen: &Seen,
     spec: &BusyPodsSpec,
@@ -42,7 +43,9 @@ pub(crate) async fn find_busy_pods(
     let target = evaluation.target();
     let mut result = PodValues::default();
     if needs_query(autoscaler, seen, decision) {
-        result = read_values(context, seen, spec, evaluation, &autoscaler.memory.history).await;
+        // The metrics have already taken a part of the interval.
+        let source = backend.source(seen, QueryDeadline::begin_short(context, seen.spec.interval));
+        result = read_values(&source, seen, spec, evaluation, &autoscaler.memory.history).await;
         autoscaler.busy_pods.get_or_insert_default().last_query = Some(LastQuery {
             generation: autoscaler.snapshot.generation,
             problem: result.problem,
@@ -104,7 +107,7 @@ async fn observe_pods(context: &Context, autoscaler: &mut Autoscaler, seen: &See
 }
 
 async fn read_values(
-    context: &Context,
+    source: &impl Source,
     seen: &Seen,
     spec: &BusyPodsSpec,
     evaluation: &Evaluation<'_>,
@@ -117,13 +120,7 @@ async fn read_values(
     if let Err(error) = &seen.pods {
         return unusable(format!("they are not known: {error}"));
     }
-    let queries = Queries {
-        metrics_api: &context.metrics_api,
-        seen,
-        // The metrics have already taken a part of the interval.
-        timeout: QueryDeadline::begin_short(context, seen.spec.interval),
-    };
-    let measured = evaluation.read_busy_pods(&spec.query, history, &queries).await;
+    let measured = evaluation.read_busy_pods(&spec.query, history, source).await;
     if measured.is_infinite {
         return unusable("the query of busyPods returns +Inf for a pod".to_owned());
     }

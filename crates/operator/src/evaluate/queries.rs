@@ -10,14 +10,37 @@ use jiff::SignedDuration;
 
 use super::query_deadline::QueryDeadline;
 use super::seen::Seen;
+use crate::context::Context;
 use crate::metrics_api::{self, MetricsApi, Scope, When};
 use crate::workload::pods::TargetPod;
 
+/// The provider of an evaluation's `Source`. Tests replace it with a scenario's series.
+pub(crate) trait QueryBackend {
+    type Source<'a>: Source
+    where
+        Self: 'a;
+
+    fn source<'a>(&'a self, seen: &'a Seen, timeout: QueryDeadline) -> Self::Source<'a>;
+}
+
+impl QueryBackend for Context {
+    type Source<'a> = Queries<'a>;
+
+    fn source<'a>(&'a self, seen: &'a Seen, timeout: QueryDeadline) -> Queries<'a> {
+        let metrics_api = &self.metrics_api;
+        Queries {
+            metrics_api,
+            seen,
+            timeout,
+        }
+    }
+}
+
 /// The queries of one step, which share a deadline.
 pub(crate) struct Queries<'a> {
-    pub metrics_api: &'a MetricsApi,
-    pub seen: &'a Seen,
-    pub timeout: QueryDeadline,
+    metrics_api: &'a MetricsApi,
+    seen: &'a Seen,
+    timeout: QueryDeadline,
 }
 
 impl Queries<'_> {

@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::evaluate::blocked::Blocked;
 use crate::evaluate::decided::Decided;
 use crate::evaluate::observe::contended_with_members;
-use crate::evaluate::queries::Queries;
+use crate::evaluate::queries::QueryBackend;
 use crate::evaluate::query_deadline::QueryDeadline;
 use crate::evaluate::seen::Seen;
 use crate::forecasts::{Request, Unavailable};
@@ -28,12 +28,14 @@ use crate::membership::reconcile::poll_members_while;
 /// cancels `stop`.
 pub(super) async fn evaluate(
     context: &Context,
+    backend: &impl QueryBackend,
     autoscaler: &mut Autoscaler,
     mut seen: Box<Seen>,
     stop: &CancellationToken,
 ) -> Option<Result<Box<Decided>, Blocked>> {
     let mut host = OperatorHost {
         context,
+        backend,
         autoscaler,
         seen: &seen,
         stop,
@@ -64,7 +66,15 @@ pub(super) async fn evaluate(
     let mut tentative = evaluation.decide(&mut host).await?;
     let mut owned_pods = HashMap::new();
     if let Some(spec) = &seen.spec.busy_pods {
-        let find = find_busy_pods(context, host.autoscaler, &seen, spec, &evaluation, &tentative.decision);
+        let find = find_busy_pods(
+            context,
+            backend,
+            host.autoscaler,
+            &seen,
+            spec,
+            &evaluation,
+            &tentative.decision,
+        );
         let (pods, owned) = stop.run_until_cancelled(Box::pin(find)).await?;
         tentative = evaluation.decide_with_pods(pods, &mut host);
         owned_pods = owned;
@@ -141,8 +151,9 @@ fn fetch_histories(autoscaler: &mut Autoscaler, seen: &Seen, now: Timestamp) {
 }
 
 /// The operator, as the host of one evaluation. It keeps checking the members while a query waits.
-struct OperatorHost<'a> {
+struct OperatorHost<'a, B> {
     context: &'a Context,
+    backend: &'a B,
     autoscaler: &'a mut Autoscaler,
     seen: &'a Seen,
     /// The token that the end of leadership cancels.
@@ -151,15 +162,12 @@ struct OperatorHost<'a> {
     missing_forecasts: Vec<(String, Unavailable)>,
 }
 
-impl<'a> Host for OperatorHost<'a> {
-    type Source = Queries<'a>;
+impl<'a, B: QueryBackend> Host for OperatorHost<'a, B> {
+    type Source = B::Source<'a>;
 
-    fn source(&self) -> Queries<'a> {
-        Queries {
-            metrics_api: &self.context.metrics_api,
-            seen: self.seen,
-            timeout: QueryDeadline::begin(self.context, self.seen.spec.interval),
-        }
+    fn source(&self) -> Self::Source {
+        let timeout = QueryDeadline::begin(self.context, self.seen.spec.interval);
+        self.backend.source(self.seen, timeout)
     }
 
     async fn wait<T>(&mut self, target: &mut Target, answers: Pin<Box<impl Future<Output = T>>>) -> Option<T> {

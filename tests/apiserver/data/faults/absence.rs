@@ -1,4 +1,4 @@
-//! Missing metrics: one of several metrics is unavailable, or `whenMissing` says how to treat the absence (R4, R11).
+//! `whenMissing` and `whenNaN` count an absence as zero only once it is verified (R4).
 
 use std::time::{Duration, Instant};
 
@@ -8,81 +8,8 @@ use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::json;
 
 use super::coverage::shop;
-use super::workload::{HIGH_LOAD, LOW_LOAD, REPLICAS, SteadyWorkload, metric};
+use super::workload::{REPLICAS, SteadyWorkload};
 use crate::test_env::{Operator, TestEnv, assert_mentions};
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r11_one_failing_metric_of_two_blocks_only_scale_down() {
-    let workload = SteadyWorkload::shared("pair").await;
-    let env = &workload.env;
-    env.exporter.set("load{case=\"pair-other\"}", LOW_LOAD);
-    let other = format!("sum(load{{namespace=\"{}\",case=\"pair-other\"}})", env.namespace);
-    env.prometheus.wait_for(&other, |load| load > 0.0).await;
-    let mut spec = workload.spec();
-    spec["metrics"]
-        .as_array_mut()
-        .unwrap()
-        .insert(0, metric("other", &other));
-    workload.begin(spec).await;
-    let injected = workload.inject_where(|query| query.contains("pair-other"), Fault::status(503));
-    workload.set_load(LOW_LOAD).await;
-
-    let message = env
-        .wait_condition("pair", "ScalingLimited", "True", "ScaleDownBlockedByMetric")
-        .await;
-    let terms = ["other", "503"];
-    assert_mentions(&message, &terms);
-    workload.assert_held(REPLICAS).await;
-    workload.wait_ready().await;
-    workload.wait_warning("ScaleDownBlockedByMetric", &terms).await;
-    let status = workload.status().await;
-    let [unread, read] = &status.current_metrics[..] else {
-        panic!("{status:#?}")
-    };
-    assert_eq!((unread.name.as_str(), unread.reading.as_str()), ("other", "Failed"));
-    assert!(unread.since.is_some() && read.since.is_none(), "{status:#?}");
-
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    injected.lift();
-    workload.set_load(LOW_LOAD).await;
-    workload.wait_replicas(1).await;
-}
-
-#[tokio::test]
-async fn r4_missing_metric_is_left_out_if_when_missing_is_ignore() {
-    let workload = SteadyWorkload::shared("ignored").await;
-    let never = format!("sum(load{{namespace=\"{}\",case=\"never\"}})", workload.env.namespace);
-    let mut spec = workload.spec();
-    spec["metrics"] = json!([metric("never", &never), metric("load", &workload.query)]);
-    for metric in spec["metrics"].as_array_mut().unwrap() {
-        metric["whenMissing"] = json!("Ignore");
-    }
-    workload.begin(spec).await;
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    workload.set_load(LOW_LOAD).await;
-    workload.wait_replicas(1).await;
-    let left_out = workload.status().await.current_metrics[0]
-        .reason
-        .clone()
-        .unwrap_or_default();
-    assert_mentions(&left_out, &["whenMissing", "Ignore"]);
-
-    // When both metrics are missing, there is no recommendation, and the autoscaler stays Ready.
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    workload.env.exporter.remove(&workload.series(""));
-    workload
-        .env
-        .wait_status("ignored", "no metric", |status| {
-            (status.current_metrics[1].reading == "Missing").then_some(())
-        })
-        .await;
-    workload.assert_held(5).await;
-    workload.wait_ready().await;
-}
 
 /// Starts a workload whose metric has `field` set to `Zero`. It gets its own environment, because the operator verifies
 /// an absence from all responses of the source, which other tests would disturb.

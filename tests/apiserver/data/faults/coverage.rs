@@ -7,8 +7,6 @@ use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use k8s_openapi::jiff::Timestamp;
-use rstest::rstest;
-use serde_json::json;
 
 use super::workload::{HIGH_LOAD, LOW_LOAD, REPLICAS, SteadyWorkload};
 use crate::test_env::{TestEnv, assert_contains, assert_mentions};
@@ -53,42 +51,6 @@ async fn r3_prometheus_warning_blocks_only_scale_down() {
     workload.env.exporter.remove(&odd(&workload));
     workload.set_load(LOW_LOAD).await;
     workload.wait_replicas(1).await;
-}
-
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r3_partial_response_from_thanos_blocks_only_scale_down() {
-    let workload = SteadyWorkload::shared("store").await;
-    workload.begin(workload.spec()).await;
-    let warning = "No StoreAPIs matched for this query";
-    let injected = workload.inject(Fault::Warnings(vec![warning.to_owned()]));
-    workload.set_load(LOW_LOAD).await;
-    assert_scale_down_blocked(&workload, &[WARNED]).await;
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    injected.lift();
-    workload.set_load(LOW_LOAD).await;
-    workload.wait_replicas(1).await;
-}
-
-#[rstest]
-#[case::in_warnings("advice", |advice| Fault::Warnings(vec![advice]))]
-#[case::in_infos("info", |advice| Fault::Infos(vec![advice]))]
-#[tokio::test]
-async fn r3_info_annotation_does_not_block_scaling(#[case] name: &'static str, #[case] fault: fn(String) -> Fault) {
-    let workload = SteadyWorkload::shared(name).await;
-    let advice = "PromQL info: metric might not be a counter, name does not end in _total/_sum/_count/_bucket";
-    let _injected = workload.inject(fault(advice.to_owned()));
-    workload.begin(workload.spec()).await;
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    workload.set_load(LOW_LOAD).await;
-    workload.wait_replicas(1).await;
-    workload
-        .env
-        .wait_condition(name, "ScalingLimited", "False", "DesiredWithinRange")
-        .await;
-    assert!(workload.env.events(name, "ScaleDownBlockedByMetric").await.is_empty());
 }
 
 #[tokio::test]
@@ -203,23 +165,6 @@ async fn r2_failure_of_the_probe_that_counts_samples_blocks_only_scale_down() {
     injected.lift();
     workload.set_load(LOW_LOAD).await;
     workload.wait_replicas(1).await;
-}
-
-#[tokio::test]
-async fn r1_stale_samples_block_scaling_in_both_directions() {
-    let old = (TEN_MINUTES, Duration::from_mins(2));
-    let options = PrometheusOptions::default().with_history_until(shop("load", "a"), old, SECOND, |_| 700.0);
-    let env = TestEnv::with_prometheus("stale", options).await;
-    let _operator = env.operator().await;
-    let workload = SteadyWorkload::in_env(env, "stale").with_query(|_| "sum(load{namespace=\"shop\"})".to_owned());
-    let mut spec = workload.spec();
-    spec["metrics"][0]["prometheus"]["maxSampleAgeSeconds"] = json!(60);
-    workload.create(spec).await;
-    workload.wait_unusable("MetricStale", "Stale", &["60"]).await;
-    workload.assert_held(REPLICAS).await;
-    workload.env.exporter.set(&shop("load", "a"), HIGH_LOAD);
-    workload.wait_replicas(5).await;
-    workload.wait_ready().await;
 }
 
 #[tokio::test]

@@ -5,7 +5,6 @@ use autoscaler_testkit::fault_proxy::Fault;
 use autoscaler_testkit::prometheus::PrometheusOptions;
 use serde_json::{Value, json};
 
-use super::workload::{HIGH_LOAD, LOW_LOAD, SteadyWorkload};
 use crate::test_env::{TestEnv, assert_mentions};
 
 /// Returns a metric with a lookback of one second, so that an absence is verified at once.
@@ -16,25 +15,6 @@ fn metric(query: &str) -> Value {
 
 fn scale_to_zero_spec(metric: &Value, after_seconds: u32) -> Value {
     json!({"minReplicas": 0, "cooldown": {"scaleToZeroSeconds": after_seconds}, "metrics": [metric]})
-}
-
-#[tokio::test]
-async fn r1_operator_scales_without_probes_if_data_checks_are_disabled() {
-    let workload = SteadyWorkload::shared("unchecked").await;
-    let _injected = workload.inject_into_probes(Fault::status(503));
-    workload.begin(workload.spec()).await;
-    let patch = json!([
-        {"op": "add", "path": "/spec/metrics/0/dataChecks", "value": "Disabled"},
-        {"op": "add", "path": "/spec/metrics/0/whenMissing", "value": "Zero"},
-    ]);
-    let command = format!("patch mas unchecked --type=json --patch={patch}");
-    workload.env.typed(&command, "").await.unwrap();
-    workload.set_load(LOW_LOAD).await;
-    workload.wait_replicas(1).await;
-    workload.set_load(HIGH_LOAD).await;
-    workload.wait_replicas(5).await;
-    workload.env.exporter.remove(&workload.series(""));
-    workload.wait_replicas(1).await;
 }
 
 #[tokio::test]
@@ -79,28 +59,6 @@ async fn r2_unscraped_pods_count_as_loaded_replicas_across_a_restart() {
 
     let _others = ["web-1", "web-2"].map(scrape);
     env.wait_wanted("StatefulSet", "web", 1).await;
-}
-
-#[tokio::test]
-async fn r4_empty_result_is_not_read_as_zero_while_ready_pods_are_not_scraped() {
-    let env = TestEnv::with_prometheus("zero-unscraped", PrometheusOptions::default()).await;
-    let exporter = Exporter::start();
-    exporter.set("busy", 300.0);
-    env.prometheus
-        .add_target("web", exporter.address(), &[("pod", "web-0")])
-        .unwrap();
-    env.prometheus.wait_for("sum(busy)", |busy| busy > 0.0).await;
-    env.workload("StatefulSet", "web", 3).await;
-    let mut metric = metric("sum(busy)");
-    metric["whenMissing"] = json!("Zero");
-    env.create(&env.beta("StatefulSet", "web", json!({"metrics": [metric]})))
-        .await;
-    let _operator = env.operator().await;
-    env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
-    exporter.clear();
-    let message = env.wait_summary("web", "ScalingActive", "False", "MetricMissing").await;
-    // The message counts the 2 pods that are not scraped.
-    assert_mentions(&message, &["2", "pods"]);
 }
 
 #[tokio::test]

@@ -123,24 +123,6 @@ async fn r4_nan_or_infinity_keeps_the_replica_count(#[case] name: &'static str, 
     assert_held_until_recovery(&workload, &expected, begins, async || workload.set_load(LOW_LOAD).await).await;
 }
 
-#[rstest]
-#[case::negative("negative", -500.0, 1)]
-#[case::largest_float("largest", f64::MAX, 10)]
-#[tokio::test]
-#[ignore = "slow: make test-extended"]
-async fn r6_extreme_values_never_scale_beyond_min_or_max_replicas(
-    #[case] name: &'static str,
-    #[case] value: f64,
-    #[case] replicas: u32,
-) {
-    let workload = SteadyWorkload::shared(name).await;
-    workload.begin(workload.spec()).await;
-    workload.set_load(value).await;
-    workload.wait_replicas(replicas).await;
-    workload.assert_held(replicas).await;
-    workload.wait_ready().await;
-}
-
 #[tokio::test]
 async fn r4_empty_result_counts_as_missing_and_not_as_zero() {
     let workload = SteadyWorkload::shared("empty").await;

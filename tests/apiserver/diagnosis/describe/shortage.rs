@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use rstest::rstest;
 
-use crate::test_env::{TestEnv, assert_contains};
+use crate::test_env::TestEnv;
 
 /// Both kinds are tested, because a Deployment reports why it cannot create pods in its status, and a `StatefulSet` in
 /// an event.
@@ -27,25 +27,11 @@ async fn cause_of_missing_pods_is_reported_after_two_minutes(#[case] kind: &str)
     let operator = env.operator().await;
     env.autoscale("web", kind, "web", "").await;
     env.wait_wanted(kind, "web", 5).await;
-    // The operator looks the cause up after 90 s, so that its first report has it.
     let since = Some(Time(Timestamp::now() - Duration::from_secs(90)));
     let _operator = env
         .restart_with_status(operator, "web", |status| status.not_ready_since = since)
         .await;
-    let status = env
-        .wait_status("web", "the shortage is reported", |status| {
-            status
-                .summary
-                .as_ref()?
-                .contains("2 of 5 replicas")
-                .then(|| status.clone())
-        })
-        .await;
-    assert!(status.not_ready_since.is_some());
-    let summary = status.summary.unwrap();
-    assert_contains(&summary, "2 of 5 replicas");
-    assert_contains(
-        &summary,
-        "exceeded quota: few, requested: pods=1, used: pods=2, limited: pods=2",
-    );
+    let cause = "exceeded quota: few, requested: pods=1, used: pods=2, limited: pods=2";
+    env.wait_summary_mentions("web", &["2 of 5 replicas", cause]).await;
+    assert!(env.status("web").await.not_ready_since.is_some());
 }

@@ -19,7 +19,7 @@ async fn count_policies(plane: &autoscaler_testkit::plane::ControlPlane) -> usiz
 }
 
 #[rstest]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-oldest"]
 #[case::manifests(Installer::Manifests)]
 #[ignore = "needs Helm: make test-integrations"]
 #[case::chart(Installer::Chart)]

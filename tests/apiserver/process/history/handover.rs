@@ -2,7 +2,7 @@
 
 use autoscaler_core::History;
 
-use super::Stop;
+use super::shut_down;
 use crate::operator::{Operator, SHORT_LEASE};
 use crate::test_env::{TestEnv, assert_mentions};
 
@@ -35,7 +35,7 @@ async fn graceful_leader_change_does_not_extend_the_stabilization_window() {
     let env = TestEnv::new("handover").await;
     let (leader, standby, before) = held_by_a_window(&env, &[]).await;
     let ends = env.status("web").await.next_change_time;
-    Stop::Terminated.apply(&env, leader).await;
+    shut_down(leader).await;
 
     let mark = env.mark();
     standby.wait_evaluations(2).await;

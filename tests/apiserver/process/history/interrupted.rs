@@ -8,7 +8,7 @@ use autoscaler_testkit::tcp_proxy::TcpProxy;
 use autoscaler_testkit::wait::eventually;
 use rstest::rstest;
 
-use super::Stop;
+use super::shut_down;
 use crate::gated::GatedEnv;
 use crate::operator::{Operator, SHORT_API_TIMEOUT};
 use crate::test_env::{DEADLINE, TestEnv, assert_contains, assert_mentions};
@@ -200,7 +200,7 @@ async fn outdated_status_is_corrected_even_if_the_response_to_its_write_was_lost
     env.wait_condition("web", "Ready", "True", "ValidMetricFound").await;
     assert_eq!(env.history("web").await.unread_since, None);
     // No write is unconfirmed now, so the operator releases the Lease and its successor need not wait ten minutes.
-    Stop::Terminated.apply(env, operator).await;
+    shut_down(operator).await;
     let successor = env.operator_with("successor", &[]).await;
     successor.wait_evaluations(1).await;
 }

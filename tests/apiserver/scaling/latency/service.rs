@@ -21,7 +21,7 @@ const CAPACITY: f64 = 62.5;
 
 /// The way in which the 95th percentile rises with the requests per second of one pod. It is 0.5 s at 50.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Curve {
+pub(crate) enum Curve {
     Linear,
     Steep,
     /// Like `Steep`, but a pod counts only the requests that it can serve.
@@ -37,9 +37,9 @@ impl Curve {
     }
 }
 
-pub(super) struct Service {
+pub(crate) struct Service {
     operator: Operator,
-    pub(super) env: TestEnv,
+    pub(crate) env: TestEnv,
     /// Exports the series of the ingress controller and of kube-state-metrics.
     platform: Exporter,
     first_pods: usize,
@@ -47,31 +47,31 @@ pub(super) struct Service {
     scrape: Duration,
     query: String,
     /// The requests per second.
-    pub(super) rate: f64,
+    pub(crate) rate: f64,
     /// The work for one request, as a multiple of the usual work.
-    pub(super) cost: f64,
+    pub(crate) cost: f64,
     /// Whether the series of kube-state-metrics is exported. Prometheus marks it as stale otherwise, as after a failed
     /// scrape.
-    pub(super) exports_replicas: bool,
+    pub(crate) exports_replicas: bool,
     /// The seconds that a database adds to the 95th percentile.
-    pub(super) database: f64,
+    pub(crate) database: f64,
     /// The number of scrapes in which a pod starts.
-    pub(super) startup: u32,
+    pub(crate) startup: u32,
     /// The fewest scrapes between the starts of two pods.
-    pub(super) spacing: u32,
+    pub(crate) spacing: u32,
     last_start: Instant,
     /// The pods that do not start, as positions in the order of their creation.
-    pub(super) stuck: std::ops::Range<usize>,
+    pub(crate) stuck: std::ops::Range<usize>,
     /// The position and the creation time of each pod, by name.
     created: HashMap<String, (usize, Instant)>,
     failed: u32,
     p95: f64,
     ticked: Instant,
-    pub(super) outcome: Outcome,
+    pub(crate) outcome: Outcome,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Outcome {
+pub(crate) struct Outcome {
     elapsed: Duration,
     /// Each replica count, with the time at which it was requested.
     steps: Vec<(u32, Duration)>,
@@ -80,12 +80,12 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    pub(super) fn counts(&self) -> Vec<u32> {
+    pub(crate) fn counts(&self) -> Vec<u32> {
         self.steps.iter().map(|(count, _)| *count).collect()
     }
 
     /// Returns the seconds after which at least `replicas` were requested.
-    pub(super) fn seconds_until(&self, replicas: u32) -> u64 {
+    pub(crate) fn seconds_until(&self, replicas: u32) -> u64 {
         self.steps
             .iter()
             .find(|(count, _)| *count >= replicas)
@@ -94,18 +94,18 @@ impl Outcome {
             .as_secs()
     }
 
-    pub(super) fn peak(&self) -> u32 {
+    pub(crate) fn peak(&self) -> u32 {
         self.counts().into_iter().max().unwrap()
     }
 }
 
 impl Service {
     /// Starts 3 pods with scrapes every `seconds`, and creates the autoscaler once the range is full.
-    pub(super) async fn start(curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
+    pub(crate) async fn start(curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
         Self::with_pods(3, curve, seconds, rate, spec).await
     }
 
-    pub(super) async fn with_pods(pods: u32, curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
+    pub(crate) async fn with_pods(pods: u32, curve: Curve, seconds: u64, rate: f64, spec: &Value) -> Self {
         let scrape = Duration::from_secs(seconds);
         let seconds = seconds.min(15);
         let env = TestEnv::with_prometheus("latency", PrometheusOptions::default().with_scrape_interval(scrape)).await;
@@ -162,23 +162,23 @@ impl Service {
         service
     }
 
-    pub(super) fn reset_outcome(&mut self) {
+    pub(crate) fn reset_outcome(&mut self) {
         self.outcome = Outcome::default();
         self.ticked = Instant::now();
     }
 
-    pub(super) fn replicas(&self) -> u32 {
+    pub(crate) fn replicas(&self) -> u32 {
         self.outcome.steps.last().unwrap().0
     }
 
     /// Returns whether any scale-up has named the result since the last new pod became Ready.
-    pub(super) async fn has_scaled_on_evidence(&self) -> bool {
+    pub(crate) async fn has_scaled_on_evidence(&self) -> bool {
         let decisions = self.env.status("web").await.decisions;
         decisions.iter().any(|it| it.contains("Ready, the result is"))
     }
 
     /// Turns the oldest Ready pod unready.
-    pub(super) async fn fail_old_pod(&mut self) {
+    pub(crate) async fn fail_old_pod(&mut self) {
         let (name, _) = self
             .created
             .iter()
@@ -191,12 +191,12 @@ impl Service {
     }
 
     /// Raises the load to that of `needed` pods, and serves it.
-    pub(super) async fn serve(&mut self, needed: u32) {
+    pub(crate) async fn serve(&mut self, needed: u32) {
         self.serve_rate(load_of(needed)).await;
     }
 
     /// Serves these requests per second until the query's result is acceptable again.
-    pub(super) async fn serve_rate(&mut self, rate: f64) {
+    pub(crate) async fn serve_rate(&mut self, rate: f64) {
         self.rate = rate;
         self.serve_until(async |it| {
             it.p95 <= ACCEPTED && it.env.prometheus.value(&it.query).await.unwrap() <= ACCEPTED
@@ -204,12 +204,12 @@ impl Service {
         .await;
     }
 
-    pub(super) async fn serve_for(&mut self, scrapes: u64) {
+    pub(crate) async fn serve_for(&mut self, scrapes: u64) {
         let end = self.env.exporter.scrapes() + scrapes;
         self.serve_until(async |it| it.env.exporter.scrapes() >= end).await;
     }
 
-    pub(super) async fn serve_until(&mut self, is_done: impl AsyncFn(&Self) -> bool) {
+    pub(crate) async fn serve_until(&mut self, is_done: impl AsyncFn(&Self) -> bool) {
         let deadline = Instant::now() + 80 * self.scrape + DEADLINE;
         let mut ticks = tokio::time::interval(self.scrape / 5);
         loop {
@@ -292,6 +292,6 @@ impl Service {
 }
 
 /// Returns the requests per second that keep this many pods just below the target value.
-pub(super) fn load_of(pods: u32) -> f64 {
+pub(crate) fn load_of(pods: u32) -> f64 {
     48.5 * f64::from(pods)
 }

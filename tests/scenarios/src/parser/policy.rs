@@ -1,55 +1,13 @@
-//! Parses the settings of a policy. Numbers have the same limits as in the CRD's schema.
+//! Translates the settings of a policy to the fields of the CRD. The operator's code validates them.
 
-use std::collections::BTreeMap;
+use autoscaler_api::SpecError;
+use serde_json::{Value, json};
 
-use autoscaler_core::per_pod::WarmUp;
-use autoscaler_core::policy::GROWTH_SETTLE;
-use autoscaler_core::queue::QueuePart;
-use autoscaler_core::schedule::{Periods, Schedule};
-use autoscaler_core::{
-    Bounds, Cooldown, Fallback, MetricPolicy, RatePolicy, RateUnit, Replicas, ScalingRules, Seconds, SelectPolicy,
-    Target, TargetKind, WhenMissing, WhenNan,
-};
-use autoscaler_promql::PlannedQuery;
-use serde_json::{Map, Value};
-
-use super::promql;
 use crate::forecast::Forecast;
-use crate::query::Query;
-use crate::queue::Queue;
-use crate::scenario::{Metric, Setting, Spec};
+use crate::query::parse::OR_ZERO;
+use crate::spec::{Setting, Spec};
 use crate::text::{Found, ParseError, Statement, Words};
 use crate::time;
-
-const DEFAULT_INTERVAL: Seconds = Seconds::new(15);
-const HOUR: u32 = 3_600;
-const DAY: u32 = 86_400;
-
-const WHEN_MISSING: [(&str, WhenMissing); 3] = [
-    ("Hold", WhenMissing::Hold),
-    ("Zero", WhenMissing::Zero),
-    ("Ignore", WhenMissing::Ignore),
-];
-const WHEN_NAN: [(&str, WhenNan); 2] = [("Hold", WhenNan::Hold), ("Zero", WhenNan::Zero)];
-const DATA_CHECKS: [(&str, bool); 2] = [("Enabled", true), ("Disabled", false)];
-const QUEUE_FIELDS: [&str; 11] = [
-    "waiting",
-    "running",
-    "completed",
-    "arrivals",
-    "jobSeconds",
-    "jobSecondsFrom",
-    "jobsPerReplica",
-    "drainSeconds",
-    "activationValue",
-    "whenMissing",
-    "dataChecks",
-];
-const SELECT: [(&str, SelectPolicy); 3] = [
-    ("Max", SelectPolicy::Max),
-    ("Min", SelectPolicy::Min),
-    ("Disabled", SelectPolicy::Disabled),
-];
 
 /// Parses the `policy` statement of a scenario.
 pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
@@ -61,215 +19,133 @@ pub(super) fn spec(statement: Statement<'_>) -> Result<Spec, ParseError> {
         let mut words = line.words();
         let read = setting(&mut words)?;
         words.end()?;
-        if settings.iter().any(|earlier| is_same(earlier, &read)) {
+        if settings.iter().any(|earlier| earlier.key == read.key) {
             return Err(line.words().unexpected("each setting once"));
         }
         settings.push(read);
     }
-    let bounds = settings.iter().find_map(|setting| {
-        let Setting::Bounds(bounds) = setting else {
-            return None;
-        };
-        Some(*bounds)
-    });
-    let last = block.last().map_or(line, |line| line.number);
-    let lacks = |expected: &str| ParseError::new(last, expected, Found::Text("the end of the policy".to_owned()));
-    let mut spec = Spec {
-        bounds: bounds.ok_or_else(|| lacks("the setting bounds"))?,
-        interval: DEFAULT_INTERVAL,
-        metrics: Vec::new(),
-        scale_up: ScalingRules::default_scale_up(),
-        scale_down: ScalingRules::default_scale_down(),
-        cooldown: Cooldown::default(),
-        fallback: None,
-        schedules: BTreeMap::new(),
-        forecasts: Vec::new(),
-        cap: None,
-        queue: None,
-    };
-    for setting in settings {
-        spec.set(setting);
-    }
-    if spec.metrics.is_empty() && spec.queue.is_none() {
-        return Err(lacks("a setting metric or queue"));
-    }
-    let has_metric = |forecast: &Forecast| spec.metrics.iter().any(|metric| metric.policy.name == forecast.metric);
-    if !spec.forecasts.iter().all(has_metric) {
-        return Err(lacks("a metric for each forecast"));
-    }
-    Ok(spec)
+    Spec::new(settings).map_err(|error| invalid(line, &error))
 }
 
-/// Returns whether the second setting would replace the first.
-fn is_same(one: &Setting, other: &Setting) -> bool {
-    match (one, other) {
-        (Setting::Metric(one), Setting::Metric(other)) => one.policy.name == other.policy.name,
-        (Setting::Schedule(one, _), Setting::Schedule(other, _)) => one == other,
-        (Setting::Forecast(one), Setting::Forecast(other)) => one.metric == other.metric,
-        _ => std::mem::discriminant(one) == std::mem::discriminant(other),
-    }
+pub(super) fn invalid(line: usize, error: &SpecError) -> ParseError {
+    ParseError::new(line, "a valid spec", Found::Text(error.to_string()))
 }
 
 /// Parses one setting.
 pub(super) fn setting(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let read = words.one_of::<fn(&mut Words<'_>) -> Result<Setting, ParseError>>(&[
-        ("bounds", bounds),
-        ("interval", interval),
-        ("metric", metric),
-        ("scaleUp", |words| {
-            rules(words, ScalingRules::default_scale_up()).map(Setting::ScaleUp)
-        }),
-        ("scaleDown", |words| {
-            rules(words, ScalingRules::default_scale_down()).map(Setting::ScaleDown)
-        }),
-        ("cooldown", cooldown),
-        ("fallback", fallback),
-        ("schedule", schedule),
-        ("forecast", forecast),
-        ("cap", cap),
-        ("queue", queue),
-    ])?;
-    read(words)
-}
-
-fn bounds(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let (line, min, max) = (words.line, words.count()?, words.count()?);
-    let bounds = if min == Replicas::ZERO {
-        words.keyword("idle")?;
-        Bounds::from_zero(max, words.seconds(0, DAY)?)
-    } else {
-        Bounds::new(min, max)
+    let verb = words.next("a setting")?;
+    let is_named = ["metric", "schedule", "forecast"].contains(&verb);
+    let name = if is_named { words.next("a name")? } else { "" };
+    let mut forecast = None;
+    let fields = match verb {
+        "bounds" => bounds(words)?,
+        "interval" => json!({"intervalSeconds": seconds(words)?}),
+        "metric" => json!({"metrics": [metric(name, words)?]}),
+        "scaleUp" | "scaleDown" => json!({"behavior": {verb: rules(words)?}}),
+        "cooldown" => {
+            let up = words.after_keyword("up", seconds)?;
+            json!({"cooldown": {"scaleUpSeconds": up, "scaleDownSeconds": words.after_keyword("down", seconds)?}})
+        }
+        "fallback" => {
+            let after = words.keyword("after").and_then(|()| seconds(words))?;
+            words.keyword("minReplicas")?;
+            json!({"fallback": {"afterSeconds": after, "minReplicas": words.count()?.get()}})
+        }
+        "schedule" => json!({"timeZone": "UTC", "schedules": [schedule(name, words)?]}),
+        "forecast" => {
+            let ready_after = forecast.insert(earlier_days(name, words)?).ready_after;
+            json!({"forecast": {"readyAfterSeconds": ready_after.as_secs()}})
+        }
+        "cap" => json!({"maxReplicasFrom": {"query": words.next("a query")?}}),
+        field => json!({field: value(words)?}),
     };
-    bounds.map(Setting::Bounds).map_err(|_| {
-        let expected = "a lowest count that is not above the highest, both at least 1";
-        ParseError::new(line, expected, Found::Text(format!("{min} {max}")))
+    Ok(Setting {
+        key: format!("{verb} {name}"),
+        fields,
+        forecast,
     })
 }
 
-fn interval(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    words.seconds(1, HOUR).map(Setting::Interval)
-}
-
-fn metric(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let name = words.read("the name of a metric", promql::metric_name)?;
-    let kind = words.one_of(&[("value", TargetKind::Value), ("averageValue", TargetKind::AverageValue)])?;
-    let amount = words.quantity()?;
-    let target = Target::new(name, kind, amount)
-        .map(Some)
-        .map_err(|_| ParseError::new(words.line, "a target above zero", Found::Text(amount.to_string())))?;
-    words.keyword("of")?;
-    let query = words.read(promql::QUERY, promql::query)?;
-    let when_missing = words.after_keyword("whenMissing", |words| words.one_of(&WHEN_MISSING))?;
-    let when_nan = words.after_keyword("whenNaN", |words| words.one_of(&WHEN_NAN))?;
-    let look_back = words.after_keyword("lookBack", |words| words.seconds(1, DAY))?;
-    let planned = PlannedQuery::new(&query.text, look_back);
-    let look_back = look_back.map(Seconds::duration);
-    let max_sample_age = words
-        .after_keyword("maxSampleAge", |words| words.seconds(1, DAY))?
-        .map(Seconds::duration);
-    if words.peek() == Some("perPod") && (kind != TargetKind::AverageValue || query.sum) {
-        return Err(words.unexpected("perPod with averageValue and a query without sum only"));
-    }
-    let per_pod = words.take("perPod");
-    let is_checked = words.after_keyword("dataChecks", |words| words.one_of(&DATA_CHECKS))?;
-    if words.peek().is_some() {
-        return Err(words.unexpected("whenMissing, whenNaN, lookBack, maxSampleAge, perPod, dataChecks, in this order"));
-    }
-    let reach = look_back.unwrap_or_else(|| query.look_back());
-    let reach = Seconds::new(u32::try_from(reach.as_millis().unsigned_abs().div_ceil(1000)).unwrap_or(DAY));
-    Ok(Setting::Metric(Box::new(Metric {
-        policy: MetricPolicy {
-            name: name.to_owned(),
-            target,
-            when_missing: when_missing.unwrap_or_default(),
-            when_nan: when_nan.unwrap_or_default(),
-            look_back: reach,
-            warm_up: WarmUp::Ready { lasting: GROWTH_SETTLE },
-        },
-        query,
-        planned,
-        look_back,
-        max_sample_age: max_sample_age.unwrap_or_else(|| reach.duration()),
-        per_pod,
-        is_checked: is_checked.unwrap_or(true),
-    })))
-}
-
-/// Parses the scaling rules of one direction. Each given field replaces its default, and policies replace the whole
-/// list.
-fn rules(words: &mut Words<'_>, defaults: ScalingRules) -> Result<ScalingRules, ParseError> {
-    let expected = "window, tolerance, select, then pods or percent, in this order";
+/// Parses the value of a field of the CRD: one word, or the fields of an object with their values.
+fn value(words: &mut Words<'_>) -> Result<Value, ParseError> {
+    let word = |word: &str| word.parse().unwrap_or_else(|_| Value::from(word));
+    let first = words.next("a value")?;
     if words.peek().is_none() {
-        return Err(words.unexpected(expected));
+        return Ok(word(first));
     }
-    let window = words.after_keyword("window", |words| words.seconds(0, HOUR))?;
-    let tolerance = words.after_keyword("tolerance", Words::quantity)?;
-    let select = words.after_keyword("select", |words| words.one_of(&SELECT))?;
+    let mut object = json!({first: word(words.next("a value")?)});
+    while words.peek().is_some() {
+        let field = words.next("a field")?;
+        object[field] = word(words.next("a value")?);
+    }
+    Ok(object)
+}
+
+fn seconds(words: &mut Words<'_>) -> Result<i64, ParseError> {
+    words.read("a duration in whole seconds", |word| {
+        let duration = time::parse(word)?;
+        (duration.subsec_nanos() == 0).then(|| duration.as_secs())
+    })
+}
+
+fn bounds(words: &mut Words<'_>) -> Result<Value, ParseError> {
+    let mut bounds = json!({"minReplicas": words.count()?.get(), "maxReplicas": words.count()?.get()});
+    if let Some(idle) = words.after_keyword("idle", seconds)? {
+        bounds["cooldown"] = json!({"scaleToZeroSeconds": idle});
+    }
+    Ok(bounds)
+}
+
+fn metric(name: &str, words: &mut Words<'_>) -> Result<Value, ParseError> {
+    let kind = words.next("value or averageValue")?;
+    let target = json!({kind: words.next("a quantity")?});
+    words.keyword("of")?;
+    let query = words.next("a query")?.to_owned() + if words.take("orZero") { OR_ZERO } else { "" };
+    let mut metric = json!({"name": name, "target": target, "prometheus": {"query": query}});
+    while words.peek().is_some() {
+        match words.next("an option")? {
+            time @ ("lookBack" | "maxSampleAge") => {
+                metric["prometheus"][format!("{time}Seconds")] = seconds(words)?.into();
+            }
+            "perPod" => metric["prometheus"]["perPod"] = json!({}),
+            field => metric[field] = words.next("a value")?.into(),
+        }
+    }
+    Ok(metric)
+}
+
+fn rules(words: &mut Words<'_>) -> Result<Value, ParseError> {
+    let window = words.after_keyword("window", seconds)?;
+    let tolerance = words.after_keyword("tolerance", |words| words.next("a quantity"))?;
+    let select = words.after_keyword("select", |words| words.next("a policy"))?;
+    let mut rules = json!({"stabilizationWindowSeconds": window, "tolerance": tolerance, "selectPolicy": select});
     let mut policies = Vec::new();
     while words.peek().is_some() {
-        let unit = words.read(expected, |word| match word {
-            "pods" => Some(RateUnit::Pods),
-            "percent" => Some(RateUnit::Percent),
-            _ => None,
-        })?;
-        policies.push(rate(words, unit)?);
+        let unit = words.one_of(&[("pods", "Pods"), ("percent", "Percent")])?;
+        let value = words.count()?.get();
+        words.keyword("per")?;
+        policies.push(json!({"type": unit, "value": value, "periodSeconds": seconds(words)?}));
     }
-    Ok(ScalingRules {
-        window: window.unwrap_or(defaults.window),
-        select: select.unwrap_or(defaults.select),
-        policies: if policies.is_empty() {
-            defaults.policies
-        } else {
-            policies
-        },
-        tolerance: tolerance.unwrap_or(defaults.tolerance),
-    })
-}
-
-fn rate(words: &mut Words<'_>, unit: RateUnit) -> Result<RatePolicy, ParseError> {
-    let value = words.number(1, Replicas::MAX.get())?;
-    words.keyword("per")?;
-    let period = words.seconds(1, HOUR / 2)?;
-    Ok(RatePolicy { unit, value, period })
-}
-
-fn cooldown(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let up = words.after_keyword("up", |words| words.seconds(0, DAY))?;
-    let down = words.after_keyword("down", |words| words.seconds(0, DAY))?;
-    if up.or(down).is_none() {
-        return Err(words.unexpected("up or down"));
+    if !policies.is_empty() {
+        rules["policies"] = policies.into();
     }
-    Ok(Setting::Cooldown(Cooldown {
-        up: up.unwrap_or_default(),
-        down: down.unwrap_or_default(),
-    }))
+    Ok(rules)
 }
 
-fn fallback(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    words.keyword("after")?;
-    let after = words.seconds(1, DAY)?;
-    words.keyword("minReplicas")?;
-    let min_replicas = Replicas::new(words.number(1, Replicas::MAX.get())?);
-    Ok(Setting::Fallback(Fallback { after, min_replicas }))
+fn schedule(name: &str, words: &mut Words<'_>) -> Result<Value, ParseError> {
+    let bound = words.one_of(&[("min", "minReplicas"), ("max", "maxReplicas")])?;
+    let mut schedule = json!({"name": name, bound: words.count()?.get()});
+    for end in ["from", "until"] {
+        words.keyword(end)?;
+        let written = words.next("a time")?;
+        schedule[end] = time::parse(written).map_or(written.into(), |at| time::timestamp(at).to_string().into());
+    }
+    Ok(schedule)
 }
 
-fn schedule(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let name = words.read("the name of a schedule", promql::metric_name)?;
-    let is_minimum = words.one_of(&[("min", true), ("max", false)])?;
-    let replicas = Some(words.count()?);
-    words.keyword("from")?;
-    let from = time::timestamp(words.duration()?);
-    words.keyword("until")?;
-    let until = time::timestamp(words.duration()?);
-    let (min, max) = if is_minimum { (replicas, None) } else { (None, replicas) };
-    let schedule = Schedule::new(name, min, max, Periods::Once { from, until });
-    Ok(Setting::Schedule(name.to_owned(), schedule))
-}
-
-fn forecast(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let metric = words.read("the name of a metric", promql::metric_name)?.to_owned();
+fn earlier_days(metric: &str, words: &mut Words<'_>) -> Result<Forecast, ParseError> {
     words.keyword("readyAfter")?;
-    let ready_after = words.seconds(0, HOUR)?.duration();
+    let ready_after = words.duration()?;
     words.keyword("usually")?;
     let usual = words.quantity()?;
     let mut steps = Vec::new();
@@ -278,65 +154,10 @@ fn forecast(words: &mut Words<'_>) -> Result<Setting, ParseError> {
         words.keyword("at")?;
         steps.push((words.duration()?, load));
     }
-    Ok(Setting::Forecast(Forecast {
-        metric,
+    Ok(Forecast {
+        metric: metric.to_owned(),
         ready_after,
         usual,
         steps,
-    }))
-}
-
-fn cap(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let query = words.read(promql::QUERY, promql::query)?;
-    Ok(Setting::Cap(Box::new(without_target("cap", query))))
-}
-
-fn queue(words: &mut Words<'_>) -> Result<Setting, ParseError> {
-    let (mut fields, mut queries) = (Map::new(), Vec::new());
-    while words.peek().is_some() {
-        let field = words.read("a field of spec.queue", |word| {
-            QUEUE_FIELDS.contains(&word).then_some(word)
-        })?;
-        let name = format!("queue.{field}");
-        let value = if QueuePart::from_name(&name).is_some() {
-            let query = words.read(promql::QUERY, promql::query)?;
-            let text = query.text.clone();
-            queries.push(without_target(&name, query));
-            text.into()
-        } else {
-            let value = words.next("a value")?;
-            value.parse().unwrap_or_else(|_| Value::from(value))
-        };
-        fields.insert(field.to_owned(), value);
-    }
-    let queue = Queue { fields, queries };
-    match queue.compile(true, &ScalingRules::default_scale_up()) {
-        Ok(_) => Ok(Setting::Queue(queue)),
-        Err(error) => Err(ParseError::new(
-            words.line,
-            "a valid queue",
-            Found::Text(error.to_string()),
-        )),
-    }
-}
-
-/// Returns a query whose result is not compared with a target value.
-fn without_target(name: &str, query: Query) -> Metric {
-    let planned = PlannedQuery::new(&query.text, None);
-    Metric {
-        policy: MetricPolicy {
-            name: name.to_owned(),
-            target: None,
-            when_missing: WhenMissing::Hold,
-            when_nan: WhenNan::Hold,
-            look_back: planned.look_back_seconds(),
-            warm_up: WarmUp::Sample,
-        },
-        max_sample_age: query.look_back(),
-        query,
-        planned,
-        look_back: None,
-        per_pod: false,
-        is_checked: true,
-    }
+    })
 }

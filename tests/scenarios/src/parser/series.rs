@@ -3,7 +3,7 @@
 
 use jiff::SignedDuration;
 
-use super::promql;
+use crate::query::parse;
 use crate::series::{Point, Series};
 use crate::text::{Found, Line, ParseError, Statement, whole};
 use crate::time;
@@ -41,7 +41,7 @@ pub(super) fn load(statement: Statement<'_>) -> Result<Vec<Series>, ParseError> 
 
 fn series(line: &Line<'_>, step: SignedDuration) -> Result<Series, ParseError> {
     let mut words = line.words();
-    let labels = words.read("a series such as load or load{pod=\"web-0\"}", promql::series)?;
+    let labels = words.read("a series such as load or load{pod=\"web-0\"}", parse::series)?;
     let mut items: Vec<Option<Point>> = Vec::new();
     loop {
         let word = words.next(ITEM)?;

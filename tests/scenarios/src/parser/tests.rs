@@ -41,7 +41,7 @@ fn readme_example_parses_and_passes() {
 
 #[test]
 fn empty_file_has_no_scenarios() {
-    assert_eq!(parse("\n  # nothing\n"), Ok(Vec::new()));
+    assert!(parse("\n  # nothing\n").unwrap().is_empty());
 }
 
 /// Asserts that the minimal scenario with one line replaced fails with this error.

@@ -1,15 +1,15 @@
 //! Parses the `event` and `at` statements of a scenario.
 
+use autoscaler_api::Status;
 use autoscaler_core::{FailureClass, Replicas};
 use jiff::SignedDuration;
+use serde_json::json;
 use strum::VariantArray;
 
-use super::{policy, promql};
-use crate::probe::STATEFUL_SET;
+use super::policy;
 use crate::reasons;
-use crate::scenario::{
-    Answers, At, Event, Mode, Next, PodState, Readiness, RolloutSeen, Setting, SummaryCheck, TimelineEvent,
-};
+use crate::scenario::{Answers, At, Check, Event, Next, PodState, Readiness, RolloutSeen, TimelineEvent};
+use crate::spec::STATEFUL_SET;
 use crate::text::{Found, Line, ParseError, Statement, Words, whole};
 use crate::time;
 
@@ -37,7 +37,6 @@ pub(super) fn event(statement: Statement<'_>) -> Result<Event, ParseError> {
         ("source", source),
         ("skew", |words| signed(words).map(TimelineEvent::Skew)),
         ("clock", |words| signed(words).map(TimelineEvent::Clock)),
-        ("mode", mode),
         ("policy", edit),
         ("status", status),
         ("restart", restart),
@@ -124,21 +123,11 @@ fn signed(words: &mut Words<'_>) -> Result<SignedDuration, ParseError> {
     })
 }
 
-fn mode(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
-    let modes = [
-        ("Active", Mode::Active),
-        ("DryRun", Mode::DryRun),
-        ("Paused", Mode::Paused),
-    ];
-    words.one_of(&modes).map(TimelineEvent::Mode)
-}
-
 fn edit(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
     if let Some(fixed @ ("interval" | "forecast")) = words.peek() {
         return Err(words.unexpected(&format!("a setting other than {fixed}")));
     }
-    let setting: Setting = policy::setting(words)?;
-    Ok(TimelineEvent::Policy(setting))
+    policy::setting(words).map(TimelineEvent::Policy)
 }
 
 fn status(words: &mut Words<'_>) -> Result<TimelineEvent, ParseError> {
@@ -161,6 +150,8 @@ pub(super) fn at(statement: Statement<'_>) -> Result<At, ParseError> {
         block,
     } = statement;
     let line = words.line;
+    let below = block.iter().map(|line| format!("\n    {}", line.words().joined()));
+    let text = format!("at {}{}", words.joined(), below.collect::<String>());
     let time = words.duration()?;
     let from = words.count()?;
     let other = |count: Replicas| move |word| whole(word).map(Replicas::new).filter(|read| *read != count);
@@ -169,52 +160,53 @@ pub(super) fn at(statement: Statement<'_>) -> Result<At, ParseError> {
         .unwrap_or(from);
     let expected = "a count other than the one decided";
     let wants = words.after_keyword("wants", |words| words.read(expected, other(to)))?;
-    words.keyword("because")?;
-    let mut because = vec![words.read("a word of src/reasons.rs", reason)?.to_owned()];
-    while words.peek().is_some_and(|word| word != "next") {
-        because.push(words.read("a word of src/reasons.rs, or next", reason)?.to_owned());
+    let mut because =
+        Vec::from_iter(words.after_keyword("because", |words| words.read("a word of src/reasons.rs", reason))?);
+    while !because.is_empty() && words.peek().is_some_and(|word| word != "next") {
+        because.push(words.read("a word of src/reasons.rs, or next", reason)?);
     }
     let next = words.after_keyword("next", next)?;
     words.end()?;
-    let summary = summary(&block)?;
     Ok(At {
         line,
+        text,
         time,
         from,
         to,
         wants,
         because,
         next,
-        summary,
+        checks: block.iter().map(check).collect::<Result<_, _>>()?,
     })
 }
 
-/// Parses the optional `summary` line below an `at`.
-fn summary(block: &[Line<'_>]) -> Result<Option<SummaryCheck>, ParseError> {
-    let Some((line, more)) = block.split_first() else {
-        return Ok(None);
-    };
+/// Parses a line below an `at`.
+fn check(line: &Line<'_>) -> Result<Check, ParseError> {
     let mut words = line.words();
-    words.keyword("summary")?;
-    let is_negated = words.take("not");
-    let pattern = words.string()?;
-    words.end()?;
-    match more.first() {
-        Some(line) => Err(line.words().unexpected("nothing more below the at")),
-        None => Ok(Some(SummaryCheck { pattern, is_negated })),
+    // Parsing ignores an unknown field, and rejects this value for any other. A misspelling would pass with `not`.
+    let is_field = |word: &str| serde_json::from_value::<Status>(json!({word: [[true]]})).is_err();
+    let is_known = |word: &&str| word.starts_with(char::is_uppercase) || is_field(word);
+    let mut key = vec![words.read("a field of the status, a condition or an event", |word| {
+        Some(word).filter(is_known)
+    })?];
+    while words.peek().is_some_and(|word| word != "not" && !word.starts_with('"')) {
+        key.push(words.next("a fact")?);
     }
+    let is_negated = words.take("not");
+    let pattern = words.peek().map(|_| words.string()).transpose()?;
+    words.end()?;
+    Ok(Check {
+        key: key.join(" "),
+        pattern: pattern.unwrap_or_default(),
+        is_negated,
+    })
 }
 
 /// Validates a reason from `reasons::WORDS`, which may have a metric name as a prefix.
-fn reason(word: &str) -> Option<&str> {
-    let plain = match word.split_once(':') {
-        Some((metric, plain)) => promql::metric_name(metric).map(|_| plain)?,
-        None => word,
-    };
-    reasons::WORDS
-        .iter()
-        .any(|(known, _)| known.contains(&plain))
-        .then_some(word)
+fn reason(word: &str) -> Option<String> {
+    let plain = word.split_once(':').map_or(word, |(_, plain)| plain);
+    let is_known = reasons::WORDS.iter().any(|(known, _)| known.contains(&plain));
+    is_known.then(|| word.to_owned())
 }
 
 fn next(words: &mut Words<'_>) -> Result<Next, ParseError> {

@@ -11,6 +11,7 @@ use super::workload::{Pod, Strategy, Workload};
 use crate::operator::Operator;
 use crate::pods::Pods;
 use crate::runner::Form;
+use crate::runner::Subject;
 use crate::scenario::{Answers, Event, Readiness, RolloutSeen, Scenario, TimelineEvent};
 use crate::series::{Labels, NAME, Point, Series};
 use crate::world::World;
@@ -221,7 +222,7 @@ impl Monitored {
         (0..length.as_secs() / INTERVAL.as_secs()).map(|_| {
             self.pass(INTERVAL);
             let outcome = self.operator.evaluate(&mut self.world, self.now);
-            self.summary = outcome.summary.unwrap_or_default();
+            self.summary = outcome.facts.into_iter().map(|(_, summary)| summary).collect();
             self.ready_before = self.workload.ready();
             self.running_before = self.workload.running();
             let earlier = self.now - self.setup.scrape * 2 - TICK;

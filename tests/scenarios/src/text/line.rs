@@ -187,6 +187,11 @@ impl<'a> Words<'a> {
         ParseError::new(self.line, expected, found)
     }
 
+    /// Returns the words that are left.
+    pub fn joined(&self) -> String {
+        self.left.as_slice().join(" ")
+    }
+
     /// Returns the unparsed text after the line's first word.
     pub fn rest(&self) -> &'a str {
         let line = self.text.trim();

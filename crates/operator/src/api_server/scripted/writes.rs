@@ -116,7 +116,15 @@ impl ScriptedServer {
         };
         let wanted = match sent.as_array() {
             Some(operations) => {
-                let holds = |test: &Value| target.pointer(test["path"].as_str().unwrap()) == Some(&test["value"]);
+                // A Scale omits `spec.replicas` when it is 0.
+                let replicas = &target["spec"]["replicas"];
+                let spec = if replicas == 0 {
+                    json!({})
+                } else {
+                    json!({"replicas": replicas})
+                };
+                let scale = json!({"metadata": target["metadata"], "spec": spec});
+                let holds = |test: &Value| scale.pointer(test["path"].as_str().unwrap()) == Some(&test["value"]);
                 let mut tests = operations.iter().filter(|operation| operation["op"] == "test");
                 if !tests.all(holds) {
                     return error_response(422);

@@ -18,7 +18,7 @@ async fn is_labeled(env: &TestEnv, name: &str) -> bool {
 }
 
 #[tokio::test]
-#[ignore = "slow: make test-extended"]
+#[ignore = "slow: make test-oldest"]
 async fn m12_operator_labels_only_autoscalers_that_can_never_have_members() {
     let plane = &Installer::Manifests.start().await;
     let mut env = Installer::Manifests.env_on(plane, "labels").await;

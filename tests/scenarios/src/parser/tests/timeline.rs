@@ -10,7 +10,7 @@ use super::*;
 #[case("event 5", "line 8: expected a duration such as 0s, 90s or 1h30m, found \"5\"")]
 #[case(
     "event 5s explodes",
-    "line 8: expected one of replicas, recreated, ready, rollout, pods, source, skew, clock, mode, policy, status, restart, found \"explodes\""
+    "line 8: expected one of replicas, recreated, ready, rollout, pods, source, skew, clock, policy, status, restart, found \"explodes\""
 )]
 #[case(
     "event 5s ready soon",
@@ -46,10 +46,6 @@ use super::*;
     "line 8: expected a duration such as 20s or -20s, found \"soon\""
 )]
 #[case(
-    "event 5s mode active",
-    "line 8: expected one of Active, DryRun, Paused, found \"active\""
-)]
-#[case(
     "event 5s policy interval 1s",
     "line 8: expected a setting other than interval, found \"interval\""
 )]
@@ -76,7 +72,7 @@ fn invalid_event_is_rejected(#[case] event: &str, #[case] error: &str) {
 )]
 #[case(
     7,
-    "event 0s mode DryRun",
+    "event 0s policy mode DryRun",
     "line 7: expected \"event 0s replicas <count>\" first, found \"something at 0s\""
 )]
 fn first_event_must_set_the_replicas_at_time_zero(#[case] line: usize, #[case] text: &str, #[case] error: &str) {
@@ -88,7 +84,6 @@ fn first_event_must_set_the_replicas_at_time_zero(#[case] line: usize, #[case] t
     "at 0s",
     "line 8: expected a whole number from 0 to 2147483647, found the end of the line"
 )]
-#[case("at 0s 3", "line 8: expected \"because\", found the end of the line")]
 #[case(
     "at 0s 3 because",
     "line 8: expected a word of src/reasons.rs, found the end of the line"
@@ -100,10 +95,6 @@ fn first_event_must_set_the_replicas_at_time_zero(#[case] line: usize, #[case] t
 #[case(
     "at 0s 3 because missing hold",
     "line 8: expected a word of src/reasons.rs, or next, found \"hold\""
-)]
-#[case(
-    "at 0s 3 because :missing",
-    "line 8: expected a word of src/reasons.rs, found \":missing\""
 )]
 #[case("at 0s 3 -> 3 because missing", "line 8: expected another count, found \"3\"")]
 #[case(
@@ -119,12 +110,8 @@ fn first_event_must_set_the_replicas_at_time_zero(#[case] line: usize, #[case] t
     "line 8: expected the end of the line, found \"summary\""
 )]
 #[case(
-    "at 0s 3 because missing\n    text \"x\"",
-    "line 9: expected \"summary\", found \"text\""
-)]
-#[case(
-    "at 0s 3 because missing\n    summary x",
-    "line 9: expected a text between quotation marks, found \"x\""
+    "at 0s 3\n    sumary not \"x\"",
+    "line 9: expected a field of the status, a condition or an event, found \"sumary\""
 )]
 #[case(
     "at 0s 3 because missing\nevent 0s replicas 4",

@@ -14,7 +14,7 @@ use autoscaler_testkit::wait::eventually_slowly;
 use kube::api::DeleteParams;
 use serde_json::{Value, json};
 
-use super::pod_usage;
+use crate::scaling::hpa::pod_usage;
 use crate::shared::repository;
 use crate::test_env::{DEADLINE, TestEnv};
 
@@ -28,7 +28,7 @@ const OLD_NAMES: [&str; 4] = [
 
 #[tokio::test]
 #[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_operator_decides_like_the_hpa_controller_on_real_hpa_manifests() {
+async fn operator_decides_like_the_hpa_controller_on_real_hpa_manifests() {
     let directory = repository().join("../shared/corpus/hpa");
     let files = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
     let env = TestEnv::with_metrics_apis("corpus").await;

@@ -2,21 +2,22 @@
 
 use jiff::SignedDuration;
 
-use crate::query::Query;
+use super::Query;
 use crate::series::{Labels, NAME, Selector};
 use crate::time;
 
-/// The description of a valid query in error messages.
-pub(super) const QUERY: &str = "a query such as load, sum(load{pod=\"web-0\"}) or sum(rate(requests[1m]))";
+/// The end of a query whose result is 0 without series.
+pub(crate) const OR_ZERO: &str = " or vector(0)";
 
 /// The minimum range of a rate. A shorter one is meaningless, and would give a probe too many steps.
 const SHORTEST_RANGE: SignedDuration = SignedDuration::from_secs(1);
 
 /// Parses the whole text as a query.
-pub(super) fn query(text: &str) -> Option<Query> {
-    let (sum, inner) = match text.strip_prefix("sum(") {
+pub(crate) fn query(text: &str) -> Option<Query> {
+    let plain = text.strip_suffix(OR_ZERO).unwrap_or(text);
+    let (sum, inner) = match plain.strip_prefix("sum(") {
         Some(inner) => (true, inner.strip_suffix(')')?),
-        None => (false, text),
+        None => (false, plain),
     };
     let (selector, range) = match inner.strip_prefix("rate(") {
         Some(inner) => {
@@ -30,20 +31,15 @@ pub(super) fn query(text: &str) -> Option<Query> {
     Some(Query {
         text: text.to_owned(),
         sum,
+        or_zero: plain != text,
         selector: Selector { matchers },
         range,
     })
 }
 
 /// Parses a series: a metric name with optional labels.
-pub(super) fn series(text: &str) -> Option<Labels> {
+pub(crate) fn series(text: &str) -> Option<Labels> {
     labels_of(text).filter(|labels| labels.contains_key(NAME))
-}
-
-/// Validates the name of a metric in a policy, by the CRD's rule.
-pub(super) fn metric_name(text: &str) -> Option<&str> {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    (!text.is_empty() && text.bytes().all(is_plain)).then_some(text)
 }
 
 /// Parses `name{label="value"}`. Either the name or the labels may be omitted.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use autoscaler_testkit::prometheus::{Prometheus, PrometheusOptions};
 use serde_json::{Value, json};
 
-use super::{autoscaler, replayed};
+use crate::plugin::{autoscaler, replayed};
 use crate::shared::repository;
 use crate::test_env::TestEnv;
 
@@ -43,7 +43,7 @@ fn web() -> Value {
 
 #[tokio::test]
 #[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_suggested_patch_for_a_daily_trace_is_accepted_by_the_api_server() {
+async fn suggested_patch_for_a_daily_trace_is_accepted_by_the_api_server() {
     let (env, prometheus) = (
         TestEnv::new("traces").await,
         prometheus_with("crane_00.csv.gz", 8 * 24).await,
@@ -64,7 +64,7 @@ async fn shared_inputs_suggested_patch_for_a_daily_trace_is_accepted_by_the_api_
 
 #[tokio::test]
 #[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_forecast_removes_most_of_the_overload_of_a_real_day() {
+async fn forecast_removes_most_of_the_overload_of_a_real_day() {
     let prometheus = prometheus_with("crane_00.csv.gz", 7 * 24 + 19).await;
     let picture = std::env::var("PICTURE").map(|file| format!("--svg={file}"));
     let flags = [
@@ -87,7 +87,7 @@ async fn shared_inputs_forecast_removes_most_of_the_overload_of_a_real_day() {
 #[case::no_window("crane_02", json!({"behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}), 250, "Flapping", "scaleDown window 0s")]
 #[tokio::test]
 #[ignore = "needs ../shared: make test-shared"]
-async fn shared_inputs_week_of_real_load_gets_at_most_one_change(
+async fn week_of_real_load_gets_at_most_one_change(
     #[case] trace: &str,
     #[case] spec: Value,
     #[case] target: u32,
@@ -95,7 +95,7 @@ async fn shared_inputs_week_of_real_load_gets_at_most_one_change(
     #[case] change: &str,
 ) {
     let prometheus = prometheus_with(&format!("{trace}.csv.gz"), 7 * 24).await;
-    let mut manifest = super::patched(web(), &json!({"spec": spec}));
+    let mut manifest = crate::plugin::patched(web(), &json!({"spec": spec}));
     manifest["spec"]["metrics"][0]["target"]["averageValue"] = target.into();
     let outcome = replayed(&prometheus, &manifest, &["--since=7d", "--suggest"])
         .await
