@@ -70,9 +70,11 @@ impl Cluster {
     pub(crate) fn world_about(&self, ordinal: usize) -> World {
         let pods = (0..ORDINALS).filter_map(|at| Some((at, self.pods[at]?)));
         let pods: Vec<(usize, Pod)> = pods.collect();
+        // Search nodes answer from their elected master, so none has a list until a cluster has formed again.
+        let has_lists = self.system != System::IsShutOut || self.members != 0;
         let view = |&(at, pod): &(usize, Pod)| View {
             ordinal: u32_of(at),
-            lists: pod.is_up.then(|| names(pod.view)),
+            lists: (pod.is_up && has_lists).then(|| names(pod.view)),
             is_healthy: if pod.is_up { Fact::Yes } else { Fact::Unknown },
         };
         let mut views: Vec<View> = pods.iter().map(view).collect();

@@ -1,6 +1,7 @@
 //! Exhaustive model checks of small clusters with a bounded number of disturbances.
 
 use model::{Budget, Cluster, Interleavings, Storage, System, step, undisturbed_rounds};
+use rstest::rstest;
 use stateright::{Checker, Model};
 
 fn explore(start: Cluster) {
@@ -213,9 +214,11 @@ fn scale_down_is_safe_with_retained_pvcs() {
 }
 
 /// Two changes by the user can give the claim to another pod and take that pod away again, between two checks.
-#[test]
+#[rstest]
 #[ignore = "slow: make test-model"]
-fn m26_only_the_claim_of_a_member_that_has_left_is_deleted() {
+fn m26_only_the_claim_of_a_member_that_has_left_is_deleted(
+    #[values(System::Leaves, System::IsForgotten, System::IsShutOut)] system: System,
+) {
     let mut budgets = vec![
         Budget { human: 1, ..NONE },
         Budget { evict: 1, ..NONE },
@@ -229,16 +232,33 @@ fn m26_only_the_claim_of_a_member_that_has_left_is_deleted() {
     if is_long() {
         budgets.push(Budget { human: 2, ..NONE });
     }
-    for system in [System::Leaves, System::IsForgotten, System::IsShutOut] {
-        for budget in &budgets {
-            let start = Cluster::new(2, 1, *budget).on(Storage::Kept);
-            explore(Cluster {
-                system,
-                most: 2,
-                ..start
-            });
-        }
+    for budget in budgets {
+        let start = Cluster::new(2, 1, budget).on(Storage::Kept);
+        explore(Cluster {
+            system,
+            most: 2,
+            ..start
+        });
     }
+}
+
+/// The user scales up twice. The first new pod joins but is removed, and the second is Ready before it has joined.
+#[test]
+fn m14_rejoin_of_a_pod_that_is_going_does_not_count_for_its_successor() {
+    use model::Action::{Control, Deliver, Human, Join, Leave, Look, Ready, Tick, Vanish};
+    let mut cluster = Cluster::new(2, 1, Budget { human: 2, ..NONE }).on(Storage::Kept);
+    (cluster.system, cluster.most) = (System::IsShutOut, 2);
+    #[rustfmt::skip]
+    let actions = [
+        Look, Look, Look, Deliver(0), Look, Look, Leave(1), Look, Deliver(0), Control, Vanish(1),
+        Human(2), Look, Control, Deliver(0), Join(1), Control,
+        Human(2), Look, Look, Tick, Deliver(0), Tick, Look, Tick, Vanish(1), Control, Tick, Ready(1), Look,
+    ];
+    for action in actions {
+        assert!(cluster.actions().contains(&action), "{action:?} in {cluster}");
+        cluster = cluster.after(action, step);
+    }
+    assert!(cluster.wrong.is_none() && cluster.stored.is_some(), "{cluster}");
 }
 
 /// When two or three members remain, their member lists can disagree. Each disturbance is tested alone. A late request
