@@ -78,7 +78,11 @@ impl ControlPlane {
     /// Repeats the apply if another test has created one of the objects between kubectl's read and its write.
     async fn apply_from(&self, file: &str, input: &str) -> Result<String, PlaneError> {
         loop {
-            match self.succeeded(&["apply", "-f", file], input).await {
+            // A busy API server can need more than kubectl's 32 seconds to rebuild its OpenAPI document after a new CRD.
+            match self
+                .succeeded(&["apply", "--request-timeout=4m", "-f", file], input)
+                .await
+            {
                 Err(error) if error.to_string().contains("(AlreadyExists)") => {}
                 result => return result,
             }
