@@ -106,7 +106,8 @@ fn scenarios() -> Vec<Loaded> {
             all.push(Loaded {
                 name: format!("{}: {}", file.file_name().unwrap().display(), scenario.title),
                 scenario,
-                zero: APART * days,
+                // Prometheus rejects samples from the future.
+                zero: APART * (days - 1_000),
             });
         }
     }
