@@ -281,12 +281,7 @@ impl Leaving<'_> {
         let is_reversed = operation.can_abort() && recommended(world, profile) > Some(operation.to);
         let since = |holds: bool, since: Option<Timestamp>| if holds { since.or(Some(now)) } else { None };
         // A pod that is going says nothing about its successor, which stale lists would show as a member at once.
-        let ordinal = operation.member.ordinal;
-        let is_going = !world.target.ordinals().contains(&ordinal)
-            || world
-                .pods
-                .iter()
-                .any(|pod| pod.ordinal == ordinal && pod.is_terminating);
+        let is_going = !world.target.ordinals().contains(&operation.member.ordinal) || self.is_evicted();
         let may_be_back = self.was_scaled_away() && !is_going || world.subject.is_leaving.is_no();
         // A request that is still in flight may take effect later, so the member does not count as back yet.
         let is_back = may_be_back && self.belongs() && !self.is_in_flight();
