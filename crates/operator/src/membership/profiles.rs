@@ -5,13 +5,14 @@
 
 mod status_writer;
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use autoscaler_api::profile::{ProfileSpec, Workload};
 use autoscaler_api::status::MAX_STORED_PROFILE;
 use autoscaler_api::{MembershipProfile, SpecError};
-use autoscaler_member_client::{Compiled, built_in, built_in_for};
+use autoscaler_member_client::{BUILT_IN, Compiled, built_in, built_in_for};
 use kube::Client;
 use kube::core::{ApiResource, DynamicObject};
 use kube_runtime::watcher;
@@ -30,6 +31,18 @@ const FIRST_LIST: Duration = Duration::from_secs(10);
 
 /// The interval for retrying the watch, because the CRD may be installed after the operator.
 const WATCH_RETRY_INTERVAL: Duration = Duration::from_mins(5);
+
+/// The built-in profiles by name. Each membership check looks one up, so they are serialized only once.
+static BUILT_IN_PROFILES: LazyLock<HashMap<&str, Arc<CheckedProfile>>> = LazyLock::new(|| {
+    let checked = |name| CheckedProfile::compiled(built_in(name)?).ok();
+    let entry = |name| {
+        (
+            name,
+            Arc::new(checked(name).expect("a built-in profile fits into a status")),
+        )
+    };
+    BUILT_IN.map(entry).into()
+});
 
 /// A valid profile, with the copy of its spec that an operation stores in the status (M9).
 #[derive(Debug)]
@@ -212,12 +225,10 @@ impl Profiles {
                 return (*validated).clone().map_err(|faults| not_accepted(name, &all(&faults)));
             }
         }
-        let Some(compiled) = built_in(name) else {
+        BUILT_IN_PROFILES.get(name).cloned().ok_or_else(|| {
             let name = name.to_owned();
-            return Err(ProfileError::NotFound { name, permission });
-        };
-        let known = CheckedProfile::compiled(compiled).map_err(|fault| not_accepted(name, &fault.to_string()))?;
-        Ok(Arc::new(known))
+            ProfileError::NotFound { name, permission }
+        })
     }
 }
 
