@@ -13,6 +13,7 @@ use autoscaler_core::membership::{Leave, Wait, Work};
 use autoscaler_core::{Continuity, Seconds};
 use jiff::Timestamp;
 use kube::core::DynamicObject;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -41,6 +42,8 @@ pub(super) struct TestCluster {
     epoch: u64,
     turns: u64,
     is_watch_silent: bool,
+    /// The last revision of the autoscaler that the watch delivered.
+    delivered: Value,
     /// `cooldown.scaleDownSeconds`.
     pub(super) cooldown: Seconds,
     /// Whether the decisions stand for a metric of CPU or memory.
@@ -112,6 +115,7 @@ impl TestCluster {
             epoch: 1,
             turns: 0,
             is_watch_silent: false,
+            delivered: Value::Null,
             cooldown: Seconds::ZERO,
             uses_resources: false,
             node: Some("node"),
@@ -445,9 +449,12 @@ impl TestCluster {
         if self.is_watch_silent {
             return;
         }
-        let object: DynamicObject = serde_json::from_value(self.object()).unwrap();
-        self.newest
-            .send_replace(Arc::new(Snapshot::from_object(&object).unwrap()));
+        let object = self.object();
+        if object != self.delivered {
+            let snapshot = Snapshot::from_object(&DynamicObject::deserialize(&object).unwrap());
+            self.newest.send_replace(Arc::new(snapshot.unwrap()));
+            self.delivered = object;
+        }
         self.autoscaler.catch_up();
     }
 }

@@ -49,13 +49,21 @@ async fn m25_unsafe_probe_blocks_a_scale_down_until_its_gate_is_ignored(
     cluster.run_for(2, 60).await;
     cluster.assert_held(gate, remedy);
     assert!(cluster.condition("MembershipHealthy").1.contains(remedy));
-    let writes = cluster.server.statuses().len();
-    cluster.run_for(2, 4_000).await;
-    assert_eq!(cluster.server.statuses().len(), writes);
 
     cluster.annotate("ignore-gates", &format!(" Clients,{} ", gate.to_uppercase()));
     cluster.until_steady(2).await;
     assert_eq!(cluster.disconnects(), disconnects);
+}
+
+#[tokio::test(start_paused = true)]
+async fn m25_hold_by_an_unsafe_probe_writes_no_further_status_for_over_an_hour() {
+    let mut cluster = TestCluster::with_all_gates(0);
+    cluster.containers = json!([{"name": "vernemq"}]);
+    cluster.run_for(2, 60).await;
+    cluster.assert_held("readiness-probe", "TCP port mqtt");
+    let writes = cluster.server.statuses().len();
+    cluster.run_for(2, 4_000).await;
+    assert_eq!(cluster.server.statuses().len(), writes);
 }
 
 #[tokio::test(start_paused = true)]
