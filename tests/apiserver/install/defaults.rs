@@ -15,7 +15,7 @@ use std::sync::Arc;
 use acceptance::docs::marked;
 use autoscaler_api::{GROUP, KIND};
 use autoscaler_testkit::binaries::{Program, Versions};
-use autoscaler_testkit::environment::{clean_command, helm, path_with};
+use autoscaler_testkit::environment::{helm, path_with, tool_command};
 use autoscaler_testkit::plane::{ControlPlane, PlaneOptions};
 use autoscaler_testkit::wait::eventually;
 use kube::api::{Api, Patch, PatchParams, PostParams};
@@ -77,7 +77,7 @@ pub(crate) async fn run(plane: &ControlPlane, script: &str) -> String {
     if script.contains("helm ") {
         programs.push(helm());
     }
-    let mut bash = clean_command("bash", plane.directory());
+    let mut bash = tool_command("bash", plane.directory());
     bash.current_dir(repository())
         .env("PATH", path_with(&programs))
         .env("KUBECONFIG", plane.kubeconfig_path())

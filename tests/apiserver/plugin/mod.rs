@@ -24,7 +24,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use autoscaler_api::KIND;
-use autoscaler_testkit::environment::clean_command;
+use autoscaler_testkit::environment::tool_command;
 use autoscaler_testkit::prometheus::Prometheus;
 use autoscaler_testkit::wait::eventually;
 use serde_json::{Value, json};
@@ -41,7 +41,7 @@ pub(crate) async fn mas(arguments: &[&str], input: &[u8]) -> (i32, String, Strin
 
 /// Returns a command that finds no kubeconfig unless the test names one.
 pub(crate) fn without_cluster(program: impl AsRef<OsStr>) -> Command {
-    clean_command(program, env!("CARGO_TARGET_TMPDIR"))
+    tool_command(program, env!("CARGO_TARGET_TMPDIR"))
 }
 
 pub(crate) fn plugin() -> PathBuf {

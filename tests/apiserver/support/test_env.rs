@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 use autoscaler_api::{Autoscaler, GROUP, KIND, Status};
 use autoscaler_testkit::audit::{AuditLog, Mark};
 use autoscaler_testkit::binaries::{Program, Versions};
-use autoscaler_testkit::environment::{clean_command, helm, path_with};
+use autoscaler_testkit::environment::{helm, path_with, tool_command};
 use autoscaler_testkit::exporter::Exporter;
 use autoscaler_testkit::fault_proxy::FaultProxy;
 use autoscaler_testkit::plane::ControlPlane;
@@ -297,7 +297,7 @@ impl TestEnv {
         let kubeconfig = self.directory.join("admin.kubeconfig");
         std::fs::copy(self.plane.kubeconfig_path(), &kubeconfig).unwrap();
         let prelude = "kubectl config set-context --current --namespace $NS >/dev/null";
-        let mut bash = clean_command("bash", self.plane.directory());
+        let mut bash = tool_command("bash", self.plane.directory());
         bash.current_dir(&self.directory)
             .env("PATH", path_with(&programs))
             .env("KUBECONFIG", kubeconfig)

@@ -32,6 +32,14 @@ pub fn clean_command(program: impl AsRef<OsStr>, home: impl AsRef<Path>) -> Comm
     command
 }
 
+/// Returns a clean command for kubectl or Helm, or for a program that calls them. They exit soon, and would spend half
+/// of their time on garbage collection. Benchmarks must not use it.
+pub fn tool_command(program: impl AsRef<OsStr>, home: impl AsRef<Path>) -> Command {
+    let mut command = clean_command(program, home);
+    command.env("GOGC", "800");
+    command
+}
+
 /// Returns a PATH in which these programs come before any of the same name.
 pub fn path_with(programs: &[PathBuf]) -> OsString {
     let mut path = OsString::new();

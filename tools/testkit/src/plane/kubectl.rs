@@ -7,7 +7,7 @@ use std::process::Stdio;
 use tokio::io::AsyncWriteExt;
 
 use super::{ControlPlane, PlaneError};
-use crate::environment::clean_command;
+use crate::environment::tool_command;
 use crate::wait::{DEADLINE, eventually};
 
 /// The result of running a command-line program.
@@ -30,18 +30,23 @@ impl ControlPlane {
     /// Runs kubectl as the admin, with `input` as its standard input.
     ///
     /// `kubectl apply` checks that an object is absent before creating it. If another test creates the object in
-    /// between, the command is retried once.
+    /// between, the command is repeated.
     pub async fn kubectl_with_input(&self, arguments: &[&str], input: &str) -> io::Result<Output> {
-        let output = self.run_kubectl(arguments, input).await?;
-        let collided = arguments.first() == Some(&"apply") && output.stderr.contains("(AlreadyExists)");
-        if collided {
+        let ["apply", options @ ..] = arguments else {
             return self.run_kubectl(arguments, input).await;
+        };
+        // A busy API server can need more than kubectl's 32 seconds to rebuild its OpenAPI document after a new CRD.
+        let arguments = [&["apply", "--request-timeout=4m"], options].concat();
+        loop {
+            let output = self.run_kubectl(&arguments, input).await?;
+            if !output.stderr.contains("(AlreadyExists)") {
+                return Ok(output);
+            }
         }
-        Ok(output)
     }
 
     async fn run_kubectl(&self, arguments: &[&str], input: &str) -> io::Result<Output> {
-        let mut command = clean_command(&self.kubectl, self.directory());
+        let mut command = tool_command(&self.kubectl, self.directory());
         command.args(arguments).kill_on_drop(true);
         command.env("KUBECONFIG", self.kubeconfig_path());
         command
@@ -67,26 +72,12 @@ impl ControlPlane {
 
     /// Runs `kubectl apply` on this YAML. Returns kubectl's output, or an error with its message.
     pub async fn apply(&self, yaml: &str) -> Result<String, PlaneError> {
-        self.apply_from("-", yaml).await
+        self.succeeded(&["apply", "-f", "-"], yaml).await
     }
 
     /// Runs `kubectl apply` on a file or directory.
     pub async fn apply_file(&self, path: &Path) -> Result<String, PlaneError> {
-        self.apply_from(&path.display().to_string(), "").await
-    }
-
-    /// Repeats the apply if another test has created one of the objects between kubectl's read and its write.
-    async fn apply_from(&self, file: &str, input: &str) -> Result<String, PlaneError> {
-        loop {
-            // A busy API server can need more than kubectl's 32 seconds to rebuild its OpenAPI document after a new CRD.
-            match self
-                .succeeded(&["apply", "--request-timeout=4m", "-f", file], input)
-                .await
-            {
-                Err(error) if error.to_string().contains("(AlreadyExists)") => {}
-                result => return result,
-            }
-        }
+        self.run(&["apply", "-f", &path.display().to_string()]).await
     }
 
     /// Applies the CRDs in a file or a directory, and waits until they are established.
