@@ -16,7 +16,7 @@ BUILT := $(or $(CARGO_TARGET_DIR),target)
 PROGRAMS := $(BUILT)/debug
 # `$(WITH_SERVERS) demo|tests COMMAND` obtains the servers of the local control plane while the command runs.
 WITH_SERVERS := $(CARGO) build --locked --quiet --package servers && $(PROGRAMS)/fetch-servers
-# $(call threads,N) runs N tests per core, for the suites that wait for servers. Unit tests keep the default of one.
+# $(call threads,N) runs N tests per core, because many tests wait for servers.
 threads = RUST_TEST_THREADS=$${RUST_TEST_THREADS:-$$($(PROGRAMS)/testkit threads $(1))}
 # The flags with which cargo starts a suite's program.
 RUNNER :=

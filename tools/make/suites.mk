@@ -41,7 +41,7 @@ test-programs: toolchain
 # Obtains no server first, so only the few tests that start one can fail for its lack.
 .PHONY: test-unit
 test-unit: test-programs ## Run the unit and property tests, and the scenarios (FILTER=name)
-	$(CARGO) test --locked --workspace --exclude acceptance --no-fail-fast -- $(FILTER)
+	$(call threads,6) $(CARGO) test --locked --workspace --exclude acceptance --no-fail-fast -- $(FILTER)
 
 # Runs only the tests whose names contain this text.
 FILTER ?=
