@@ -34,7 +34,10 @@ pub(crate) async fn own_plane() -> Arc<ControlPlane> {
 
 /// Starts a control plane like [`own_plane`], with further options.
 pub(crate) async fn own_plane_with(options: PlaneOptions) -> Arc<ControlPlane> {
-    let plane = Box::pin(ControlPlane::start(options.with_ready_pods())).await.unwrap();
+    // kubectl validates a List against the whole OpenAPI document, which the server builds anew after each new CRD. A
+    // busy machine needs more than the default minute for that.
+    let options = options.with_ready_pods().with_api_server_arg("--request-timeout=4m");
+    let plane = Box::pin(ControlPlane::start(options)).await.unwrap();
     install(&plane).await;
     Arc::new(plane)
 }
