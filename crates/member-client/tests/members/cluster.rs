@@ -9,17 +9,19 @@ use autoscaler_member_client::{
 use serde_json::Value;
 use tokio_rustls::TlsAcceptor;
 
+use crate::clock::ClockStop;
 use crate::member::{Member, members};
 use crate::operation::{operation, pod};
 use crate::prometheus::StubPrometheus;
 
-/// A `StatefulSet` `broker` in the namespace `shop`, whose last member leaves.
+/// A `StatefulSet` `broker` in the namespace `shop`, whose last member leaves. Its tests begin with a paused clock.
 pub(crate) struct TestCluster {
     pub(crate) profile: Compiled,
     pub(crate) cluster: Cluster,
     pub(crate) members: Vec<Member>,
     pub(crate) operation: Operation,
     pub(crate) port: u16,
+    clock_stop: Option<ClockStop>,
 }
 
 impl TestCluster {
@@ -65,7 +67,13 @@ impl TestCluster {
             members: members.into_iter().map(|(_, member)| member).collect(),
             operation,
             port,
+            clock_stop: Some(ClockStop::new()),
         }
+    }
+
+    /// Lets the timeout of each further request expire as soon as the test has nothing else to do.
+    pub(crate) fn let_time_pass(&mut self) {
+        self.clock_stop = None;
     }
 
     /// Returns the leaving member.

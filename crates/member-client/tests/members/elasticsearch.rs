@@ -35,7 +35,7 @@ async fn three(status: &str, relocating: u32, excluded: &Value) -> TestCluster {
 #[case::a_shard_is_moving("green", 1, [true, false, false])]
 #[case::yellow("yellow", 0, [true, false, true])]
 #[case::red("red", 0, [false, false, true])]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m2_health_gate_and_idle_results_follow_the_elasticsearch_cluster_status(
     #[case] status: &str,
     #[case] relocating: u32,
@@ -54,7 +54,7 @@ async fn m2_health_gate_and_idle_results_follow_the_elasticsearch_cluster_status
 #[case::the_only_name(json!(",broker-2"), Effect::Undo(0), "")]
 #[case::blanks(json!("a, broker-2 ,b"), Effect::Undo(0), "a,b")]
 #[case::in_an_array(json!(["broker-2", "a, b"]), Effect::Undo(0), "a,b")]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m21_exclusion_list_update_changes_only_the_name_of_the_leaving_member(
     #[case] before: Value,
     #[case] effect: Effect,
@@ -71,7 +71,7 @@ async fn m21_exclusion_list_update_changes_only_the_name_of_the_leaving_member(
     assert_eq!(sent, json!({"persistent": {EXCLUDE: after}}));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn read_only_credential_is_reported_when_an_act_is_denied() {
     let fixture = three("green", 0, &Value::Null).await.with_credential("ApiKey monitor");
     fixture.members[0].respond(PUT, MockResponse::Json(403, json!({})));

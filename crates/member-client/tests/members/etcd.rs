@@ -32,7 +32,7 @@ async fn three() -> TestCluster {
     fixture
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn healthy_cluster_reports_three_healthy_members() {
     let found = three().await.look().await;
     assert!(found.views.iter().all(|view| view.is_healthy == Fact::Yes));
@@ -44,7 +44,7 @@ async fn healthy_cluster_reports_three_healthy_members() {
     assert_eq!(found.trouble, Vec::<String>::new());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_is_removed_by_the_id_that_a_remaining_member_reports() {
     let fixture = three().await;
     fixture.members[0].respond_json(REMOVE, list(&[]));
@@ -57,7 +57,7 @@ async fn member_is_removed_by_the_id_that_a_remaining_member_reports() {
     assert_eq!(fixture.leaver().received_matching("remove"), Vec::<String>::new());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rejected_removal_has_unknown_outcome_because_an_earlier_one_may_have_succeeded() {
     let fixture = three().await;
     fixture.members[0].respond(
@@ -72,7 +72,7 @@ async fn rejected_removal_has_unknown_outcome_because_an_earlier_one_may_have_su
     assert_eq!(fixture.act(Effect::Drain(0)).await, Reply::Unclear);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_list_is_unreadable_while_an_added_member_has_not_started() {
     let fixture = three().await;
     let mut with_another = list(&[("1", "broker-0"), ("2", "broker-1"), ("3", "broker-2")]);
@@ -86,7 +86,7 @@ async fn member_list_is_unreadable_while_an_added_member_has_not_started() {
     assert_eq!(found.drained, Fact::Unknown);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn health_is_unknown_without_a_quorum() {
     let fixture = three().await;
     for member in &fixture.members {
@@ -102,7 +102,7 @@ async fn health_is_unknown_without_a_quorum() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn removed_member_counts_as_stopped_after_its_process_exits() {
     let mut fixture = three().await;
     fixture.members[..2]

@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
+mod clock;
 mod cluster;
 mod elasticsearch;
 mod etcd;

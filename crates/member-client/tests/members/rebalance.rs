@@ -26,7 +26,7 @@ fn to(fixture: &TestCluster) -> RebalanceMember<'_> {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m23_connections_are_those_of_all_mqtt_listeners() {
     let fixture = broker().await;
     let members = Members::new().unwrap();
@@ -51,7 +51,7 @@ async fn m23_connections_are_those_of_all_mqtt_listeners() {
     assert_eq!(members.connections(to(&fixture)).await, Ok(12));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m23_only_an_id_that_can_select_no_other_session_is_sent() {
     let fixture = broker().await;
     let long = "a".repeat(257);
@@ -94,7 +94,7 @@ fn m9_rebalance_requests_are_validated_but_do_not_change_the_digest() {
     assert_eq!(compile(&spec).unwrap().digest(), built_in("vernemq").unwrap().digest());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m23_empty_list_is_requested_again_without_the_patterns() {
     let fixture = broker().await;
     fixture.all_respond("GET /api/v1/session/show", &json!({"table": []}));

@@ -34,7 +34,7 @@ pub(crate) fn unused_ip_near(ip: IpAddr) -> IpAddr {
 #[case::the_kubelet_is_behind(true, true, Fact::Unknown)]
 #[case::started_again(false, false, Fact::No)]
 #[case::running(true, false, Fact::No)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_counts_as_stopped_only_if_kubelet_reports_it_and_its_port_is_closed(
     #[case] runs: bool,
     #[case] is_refused: bool,
@@ -53,7 +53,7 @@ async fn member_counts_as_stopped_only_if_kubelet_reports_it_and_its_port_is_clo
 #[rstest]
 #[case::the_member_has_ended("vernemq", Fact::Yes)]
 #[case::of_another_name("broker", Fact::Unknown)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_counts_as_stopped_although_its_sidecar_is_running(#[case] name: &str, #[case] stopped: Fact) {
     let mut fixture = TestCluster::new("vernemq", 2).await;
     let pod = &mut fixture.cluster.pods[1];
@@ -69,7 +69,7 @@ async fn member_counts_as_stopped_although_its_sidecar_is_running(#[case] name: 
     assert_eq!(fixture.look().await.subject.is_stopped, Fact::Yes);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_without_a_pod_does_not_count_as_stopped() {
     let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods.pop();
@@ -80,7 +80,7 @@ async fn member_without_a_pod_does_not_count_as_stopped() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn pod_that_never_ran_counts_as_stopped() {
     let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods[1].ip = None;
@@ -90,7 +90,7 @@ async fn pod_that_never_ran_counts_as_stopped() {
     assert!(has_error(&found, "broker-1", "IP"), "{:?}", found.trouble);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn host_network_pod_gets_no_requests() {
     let mut fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     fixture.cluster.pods[1].host_network = true;
@@ -101,7 +101,7 @@ async fn host_network_pod_gets_no_requests() {
     assert!(has_error(&found, "broker-1", "hostNetwork"), "{:?}", found.trouble);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn drain_request_is_not_sent_to_a_replacement_pod() {
     let mut fixture = TestCluster::new("vernemq", 2).await;
     fixture.cluster.pods[1].uid = "another".to_owned();
@@ -109,14 +109,14 @@ async fn drain_request_is_not_sent_to_a_replacement_pod() {
     assert!(fixture.leaver().received().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m15_drain_request_is_not_sent_if_the_permission_callback_denies_it() {
     let fixture = TestCluster::new("vernemq", 2).await;
     assert_eq!(fixture.act_if(HARD, |_| false).await, Reply::Unclear);
     assert!(fixture.leaver().received().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m15_permission_callback_is_called_before_each_request() {
     let fixture = TestCluster::new("vernemq", 2).await;
     let row = |port| json!({"type": "mqtt", "status": "suspended", "address": "10.0.0.7", "port": port});
@@ -135,7 +135,7 @@ async fn m15_permission_callback_is_called_before_each_request() {
     assert_eq!(fixture.leaver().received_matching("restart").len(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn credential_appears_only_in_its_header() {
     let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     fixture
@@ -156,7 +156,7 @@ async fn credential_appears_only_in_its_header() {
     assert!(!shown.contains(SECRET));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn redirects_are_not_followed() {
     let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     let elsewhere = TestCluster::new("vernemq", 1).await;
@@ -175,7 +175,7 @@ async fn redirects_are_not_followed() {
 #[rstest]
 #[case::optional(true, true)]
 #[case::needed(false, false)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn missing_credential_blocks_requests_unless_it_is_optional(#[case] optional: bool, #[case] asked: bool) {
     let mut fixture = TestCluster::new("vernemq", 2).await;
     let mut spec = fixture.profile.spec().clone();
@@ -192,7 +192,7 @@ async fn missing_credential_blocks_requests_unless_it_is_optional(#[case] option
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rejected_credential_is_reported_without_its_value() {
     let fixture = TestCluster::new("vernemq", 2).await.with_credential(SECRET);
     fixture.members[0].respond(SHOW, MockResponse::Text(401, SECRET.to_owned()));
@@ -206,14 +206,17 @@ async fn rejected_credential_is_reported_without_its_value() {
 #[case::too_many(MockResponse::Json(200, json!({"table": vec![json!({"Node": "a"}); 501]})))]
 #[case::too_deep(MockResponse::Text(200, format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))))]
 #[case::too_late(MockResponse::Nothing)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn oversized_or_late_response_is_ignored(#[case] response: MockResponse) {
-    let fixture = TestCluster::new("vernemq", 1).await;
+    let mut fixture = TestCluster::new("vernemq", 1).await;
+    if matches!(response, MockResponse::Nothing) {
+        fixture.let_time_pass();
+    }
     fixture.members[0].respond(SHOW, response);
     assert_eq!(fixture.look().await.views[0].lists, None);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn members_are_queried_even_if_none_is_leaving_or_joining() {
     let fixture = TestCluster::new("etcd", 2).await;
     fixture.all_respond(
@@ -235,7 +238,7 @@ async fn members_are_queried_even_if_none_is_leaving_or_joining() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m13_leftover_effect_of_a_drain_step_is_found_without_an_operation() {
     let fixture = TestCluster::new("vernemq", 2).await;
     let row = json!({"type": "mqtt", "status": "suspended", "address": "10.0.0.7", "port": "1883"});
@@ -257,7 +260,7 @@ async fn m13_leftover_effect_of_a_drain_step_is_found_without_an_operation() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn client_futures_implement_the_send_trait() {
     let fixture = TestCluster::new("vernemq", 2).await;
     let members = Members::new().unwrap();
@@ -289,6 +292,7 @@ impl PromQlSource for Hangs {
 #[tokio::test(start_paused = true)]
 async fn m19_hanging_prometheus_does_not_make_the_proof_stale() {
     let mut fixture = TestCluster::new("vernemq", 1).await;
+    fixture.let_time_pass();
     fixture.cluster.pods.clear();
     // Gates are not queried after the commit, but `progress` is. Make it a PromQL query.
     let mut spec = fixture.profile.spec().clone();
@@ -333,6 +337,7 @@ async fn m19_hanging_prometheus_does_not_make_the_proof_stale() {
 #[tokio::test(start_paused = true)]
 async fn m19_gates_are_not_queried_after_the_commit() {
     let mut fixture = TestCluster::new("vernemq", 1).await;
+    fixture.let_time_pass();
     fixture.cluster.pods.clear();
     fixture.operation.work = Work::Leave(Leave::Drained { committed: true });
     let began = tokio::time::Instant::now();
@@ -353,6 +358,7 @@ async fn m19_gates_are_not_queried_after_the_commit() {
 #[tokio::test(start_paused = true)]
 async fn m19_member_timeout_is_equally_short_before_and_after_the_commit() {
     let mut fixture = TestCluster::new("vernemq", 1).await;
+    fixture.let_time_pass();
     for to in [SHOW, "GET /api/v1/listener/show", "GET /status.json"] {
         fixture.leaver().respond(to, MockResponse::Nothing);
     }

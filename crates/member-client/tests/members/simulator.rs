@@ -6,6 +6,7 @@ use autoscaler_member_client::{ActRequest, CheckRequest, Cluster, Credential, Fo
 use autoscaler_testkit::vernemq::Nodes;
 use autoscaler_testkit::wait::{DEADLINE, eventually};
 
+use crate::clock::without_timeout;
 use crate::cluster::has_error;
 use crate::operation::{operation, pod};
 use crate::program::program;
@@ -53,7 +54,7 @@ impl TestCluster {
             about: Some(2),
             operation: Some(&operation),
         };
-        members.look(request, &StubPrometheus(Some(0.0))).await
+        without_timeout(members.look(request, &StubPrometheus(Some(0.0)))).await
     }
 
     async fn act(&self, effect: Effect) -> Reply {
@@ -66,7 +67,7 @@ impl TestCluster {
             operation: &operation,
             effect,
         };
-        members.act(request, |_| true).await.reply
+        without_timeout(members.act(request, |_| true)).await.reply
     }
 
     async fn until(&self, what: &str, holds: impl Fn(&Found) -> bool + Copy) -> Found {

@@ -63,7 +63,7 @@ async fn fixture(acceptor: Option<&TlsAcceptor>, tls: Option<Tls>, server_name: 
     fixture
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_with_a_valid_certificate_receives_requests_at_its_pod_ip() {
     let authority = Authority::new().unwrap();
     let acceptor = acceptor(&authority.issue(&[MEMBERS]).unwrap(), &authority);
@@ -95,7 +95,7 @@ enum Misconfiguration {
 #[case::no_client_certificate(Misconfiguration::NoClientCertificate, "client certificate")]
 #[case::untrusted_client_certificate(Misconfiguration::UntrustedClient, "client certificate")]
 #[case::plain_http(Misconfiguration::Plain, "TLS 1.2 or 1.3")]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_whose_handshake_fails_gets_no_request_and_does_not_count_as_stopped(
     #[case] wrong: Misconfiguration,
     #[case] term: &str,
@@ -130,7 +130,7 @@ async fn member_whose_handshake_fails_gets_no_request_and_does_not_count_as_stop
     assert!(fixture.members.iter().all(|member| member.received().is_empty()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_with_a_closed_port_counts_as_stopped_when_tls_is_used() {
     let authority = Authority::new().unwrap();
     let mut fixture = fixture(None, Some(tls(&authority, None)), None).await;
@@ -139,7 +139,7 @@ async fn member_with_a_closed_port_counts_as_stopped_when_tls_is_used() {
     assert_eq!(fixture.look().await.subject.is_stopped, Fact::Yes);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn missing_certificates_block_all_requests() {
     let fixture = fixture(None, None, None).await;
     let found = fixture.look().await;
@@ -153,7 +153,7 @@ async fn missing_certificates_block_all_requests() {
 #[case::hexadecimal("0x7f000001")]
 #[case::nothing("")]
 #[case::another_port("etcd:80")]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn invalid_server_name_blocks_the_request(#[case] service: &str) {
     let authority = Authority::new().unwrap();
     let mut fixture = fixture(None, Some(tls(&authority, None)), Some("$(service)")).await;

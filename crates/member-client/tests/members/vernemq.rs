@@ -67,7 +67,7 @@ pub(crate) async fn three() -> TestCluster {
     fixture
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn healthy_cluster_reports_three_healthy_members() {
     let fixture = three().await;
     let found = fixture.look().await;
@@ -105,7 +105,7 @@ async fn healthy_cluster_reports_three_healthy_members() {
 
 /// Before 1.13, the listener table has no `address` (`vmq_listener_cli.erl` at 1.12.6.2). The undo needs that field to
 /// restart the listeners.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m6_gate_blocks_a_leave_on_vernemq_versions_that_cannot_undo_it() {
     let fixture = three().await;
     let row = |port: &str| json!({"type": "mqtt", "status": "running", "ip": "10.0.0.7", "port": port, "mountpoint": "", "max_conns": 10000});
@@ -118,7 +118,7 @@ async fn m6_gate_blocks_a_leave_on_vernemq_versions_that_cannot_undo_it() {
     assert_eq!(found.subject.is_idle, Fact::Unknown);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn request_shared_by_several_questions_is_sent_once() {
     let fixture = three().await;
     fixture.look().await;
@@ -126,7 +126,7 @@ async fn request_shared_by_several_questions_is_sent_once() {
     assert_eq!(fixture.leaver().received_matching("listener/show").len(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn isolated_member_is_detected_because_it_lists_only_itself() {
     let fixture = three().await;
     fixture.leaver().respond_json(SHOW, show(&fixture.names(2..3)));
@@ -148,7 +148,7 @@ async fn isolated_member_is_detected_because_it_lists_only_itself() {
 #[case::a_crash(MockResponse::Text(500, "crash".to_owned()))]
 #[case::no_json(MockResponse::Text(200, "<html>".to_owned()))]
 #[case::a_redirect(MockResponse::Redirect("/api/v1/cluster/show".to_owned()))]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unusable_response_from_a_remaining_member_makes_the_proof_unknown(#[case] response: MockResponse) {
     let fixture = three().await;
     fixture.members[0].respond_json(SHOW, show(&fixture.names(0..2)));
@@ -161,7 +161,7 @@ async fn unusable_response_from_a_remaining_member_makes_the_proof_unknown(#[cas
     assert!(found.trouble[0].starts_with("broker-1"), "{:?}", found.trouble);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_counts_as_drained_only_if_all_other_members_confirm_it() {
     let fixture = three().await;
     let without = show(&fixture.names(0..2));
@@ -176,7 +176,7 @@ async fn member_counts_as_drained_only_if_all_other_members_confirm_it() {
     assert_eq!((found.drained, found.done[1]), (Fact::Yes, Fact::Yes));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_that_sees_a_peer_down_is_unhealthy() {
     let fixture = three().await;
     let mut table = show(&fixture.names(0..3));
@@ -192,7 +192,7 @@ async fn member_that_sees_a_peer_down_is_unhealthy() {
 #[case::deleted(deleted(), Fact::Yes, Fact::No)]
 #[case::nothing(json!({"type": "table", "table": []}), Fact::No, Fact::No)]
 #[case::an_alert(json!({"type": "alert", "alert": []}), Fact::Unknown, Fact::Unknown)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn first_drain_step_is_done_when_no_mqtt_listener_runs(
     #[case] response: Value,
     #[case] done: Fact,
@@ -210,7 +210,7 @@ async fn first_drain_step_is_done_when_no_mqtt_listener_runs(
 #[case::suspended_by_a_soft_leave(suspended(), true, Fact::No)]
 #[case::deleted_by_a_hard_one(deleted(), true, Fact::Yes)]
 #[case::suspended_while_a_peer_is_down(suspended(), false, Fact::Yes)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn member_counts_as_leaving_if_its_listeners_are_deleted_or_a_peer_is_down(
     #[case] listeners: Value,
     #[case] all_run: bool,
@@ -224,7 +224,7 @@ async fn member_counts_as_leaving_if_its_listeners_are_deleted_or_a_peer_is_down
     assert_eq!(fixture.look().await.subject.is_leaving, leaving);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn leaving_state_is_unknown_if_the_request_for_listeners_fails() {
     let fixture = three().await;
     fixture
@@ -233,7 +233,7 @@ async fn leaving_state_is_unknown_if_the_request_for_listeners_fails() {
     assert_eq!(fixture.look().await.subject.is_leaving, Fact::Unknown);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn node_that_restarts_after_leaving_is_idle_only_while_it_has_no_clients() {
     let mut fixture = three().await;
     let without = show(&fixture.names(0..2));
@@ -260,7 +260,7 @@ async fn node_that_restarts_after_leaving_is_idle_only_while_it_has_no_clients()
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn drain_progress_is_unknown_if_the_status_response_is_invalid() {
     let fixture = three().await;
     for response in [
@@ -278,7 +278,7 @@ async fn drain_progress_is_unknown_if_the_status_response_is_invalid() {
 #[case::offline_sessions(json!(40), Some(40))]
 #[case::only_a_probe_is_connected(json!(-1), Some(0))]
 #[case::unreadable(Value::Null, None)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn m25_backlog_is_known_only_with_its_sessions(#[case] offline: Value, #[case] expected: Option<u32>) {
     let fixture = three().await;
     let status =
@@ -296,7 +296,7 @@ async fn m25_backlog_is_known_only_with_its_sessions(#[case] offline: Value, #[c
 #[case::no_sample(None, Fact::Unknown)]
 #[case::not_a_number(Some(f64::NAN), Fact::Unknown)]
 #[case::infinite(Some(f64::INFINITY), Fact::Unknown)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn netsplit_gate_opens_only_if_the_query_returns_zero(#[case] value: Option<f64>, #[case] open: Fact) {
     let fixture = three().await;
     let found = fixture.look_with(value).await;
@@ -304,7 +304,7 @@ async fn netsplit_gate_opens_only_if_the_query_returns_zero(#[case] value: Optio
     assert_eq!(found.trouble.is_empty(), open != Fact::Unknown, "{:?}", found.trouble);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn drain_step_that_was_removed_from_the_profile_is_unknown_and_is_not_undone() {
     let mut fixture = three().await;
     fixture.operation.plan.steps[0].name = "older".to_owned();
@@ -316,7 +316,7 @@ async fn drain_step_that_was_removed_from_the_profile_is_unknown_and_is_not_undo
     assert_eq!(fixture.act(Effect::Undo(0)).await, Reply::Unclear);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn requests_use_the_member_name_stored_in_the_operation() {
     let mut fixture = three().await;
     fixture.operation.member.name = "VerneMQ@older".to_owned();

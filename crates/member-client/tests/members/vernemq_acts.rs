@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::member::{Member, MockResponse};
 use crate::vernemq::{HARD, LEAVE, LISTENERS, RESTART, SHOW, SOFT, show, suspended, text, three};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn first_drain_step_is_sent_only_to_the_leaving_member() {
     let fixture = three().await;
     fixture
@@ -28,7 +28,7 @@ async fn first_drain_step_is_sent_only_to_the_leaving_member() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn commit_request_puts_the_node_argument_before_the_flags() {
     let fixture = three().await;
     fixture.leaver().respond_json(LEAVE, text("Done"));
@@ -58,7 +58,7 @@ async fn commit_request_puts_the_node_argument_before_the_flags() {
 #[case::bad_arguments(MockResponse::Json(400, json!({})), Reply::Refused)]
 #[case::a_wrong_key(MockResponse::Text(401, String::new()), Reply::Refused)]
 #[case::a_redirect(MockResponse::Redirect("/elsewhere".to_owned()), Reply::Unclear)]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn leave_response_is_classified_as_expected_refused_or_unclear(
     #[case] response: MockResponse,
     #[case] reply: Reply,
@@ -69,7 +69,7 @@ async fn leave_response_is_classified_as_expected_refused_or_unclear(
     assert_eq!(fixture.leaver().received().len(), 1, "the request is not retried");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn request_to_an_unreachable_member_has_an_unknown_outcome() {
     let mut fixture = three().await;
     let ip = fixture.cluster.pods[2].ip.unwrap();
@@ -77,7 +77,7 @@ async fn request_to_an_unreachable_member_has_an_unknown_outcome() {
     assert_eq!(fixture.act(HARD).await, Reply::Unclear);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn undo_of_the_first_drain_step_restarts_each_suspended_mqtt_listener() {
     let fixture = three().await;
     fixture.leaver().respond_json(LISTENERS, suspended());
@@ -92,14 +92,14 @@ async fn undo_of_the_first_drain_step_restarts_each_suspended_mqtt_listener() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn undo_restarts_nothing_if_no_listener_is_suspended() {
     let fixture = three().await;
     assert_eq!(fixture.act(Effect::Undo(0)).await, Reply::Expected);
     assert_eq!(fixture.leaver().received_matching("restart"), Vec::<String>::new());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn undo_tries_the_other_listeners_after_one_restart_fails() {
     let fixture = three().await;
     fixture.leaver().respond_json(LISTENERS, suspended());
@@ -110,7 +110,7 @@ async fn undo_tries_the_other_listeners_after_one_restart_fails() {
     assert_eq!(fixture.leaver().received_matching("restart").len(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn forget_request_goes_to_a_member_that_still_lists_the_dead_member() {
     let mut fixture = three().await;
     fixture.cluster.pods.pop();
@@ -126,7 +126,7 @@ async fn forget_request_goes_to_a_member_that_still_lists_the_dead_member() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn forget_request_for_an_unlisted_member_is_sent_only_if_it_is_a_repetition() {
     let mut fixture = three().await;
     fixture.cluster.pods.pop();
