@@ -1,11 +1,11 @@
 //! Tests of concurrency: request sharing and the request limit within one source, and isolation between sources.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use autoscaler_core::{FailureClass, Reading};
 use autoscaler_promql::budget::Budget;
 use autoscaler_promql::{Outcome, Prometheus, RequestKind, SourceConfig};
+use autoscaler_testkit::wait::DEADLINE;
 use futures::future::join_all;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
@@ -13,6 +13,13 @@ use tokio::time::Instant;
 
 use crate::fake::{Fake, number, respond};
 use crate::{Recorder, client, failed, fresh, long_deadline, query, read, short_deadline, until};
+
+/// Moves the clock past the deadlines of the requests in flight. A short deadline could end one before it is sent.
+async fn expire_long_deadlines() {
+    tokio::time::pause();
+    tokio::time::advance(DEADLINE).await;
+    tokio::time::resume();
+}
 
 /// Starts a server whose responses each wait for a permit from `gate`.
 async fn gated(gate: &Arc<Semaphore>) -> Fake {
@@ -157,7 +164,10 @@ async fn hanging_queries_get_only_half_of_the_concurrency_permits_after_a_timeou
         });
         all.collect::<Vec<_>>()
     };
-    for reading in join_all(hang(Instant::now() + Duration::from_secs(1))).await {
+    let expiring = hang(long_deadline());
+    until("four hanging queries are in flight", || server.seen().len() == 4).await;
+    expire_long_deadlines().await;
+    for reading in join_all(expiring).await {
         assert_eq!(reading.unwrap(), failed(FailureClass::Timeout, None));
     }
     assert_eq!(server.seen().len(), 4);
@@ -192,12 +202,11 @@ async fn hanging_source_does_not_delay_other_sources() {
     assert_eq!(read(&healthy, "m").await, fresh(42));
     waiting.iter().for_each(JoinHandle::abort);
     join_all(waiting).await;
-    assert_eq!(
-        stuck.read(&query("next"), short_deadline()).await,
-        failed(FailureClass::Timeout, None)
-    );
+    let next = tokio::spawn(async move { stuck.read(&query("next"), long_deadline()).await });
     until("the next query is sent", || {
         hanging.texts().contains(&"next".to_owned())
     })
     .await;
+    expire_long_deadlines().await;
+    assert_eq!(next.await.unwrap(), failed(FailureClass::Timeout, None));
 }
