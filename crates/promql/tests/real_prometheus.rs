@@ -97,7 +97,7 @@ async fn r2_series_that_ends_while_its_scrape_target_is_up_is_not_data_loss() {
 async fn r2_scrape_target_that_is_down_for_longer_than_the_lookback_is_still_data_loss() {
     let gone = (Duration::from_mins(30), Duration::from_mins(12));
     let options = with_pods(&["web-0"]).with_history_until(requests("web-1"), gone, SECOND, steadily);
-    let server = start(options.with_scrapes_after_history()).await;
+    let server = start(options.clone()).await;
     let reading = read_and_probe(&server, &query(PER_SECOND), &context()).await;
     assert!(
         matches!(
@@ -110,14 +110,8 @@ async fn r2_scrape_target_that_is_down_for_longer_than_the_lookback_is_still_dat
         "without an up series, the reading must be Fresh: {reading:?}"
     );
 
-    let exporter = Exporter::start();
-    exporter.fail(true);
-    server
-        .add_target("web", exporter.address(), &[("instance", "web-1")])
-        .unwrap();
-    server
-        .wait_for(r#"count(up{instance="web-1"} == 0)"#, |down| down > 0.5)
-        .await;
+    let up = r#"up{job="web",instance="web-1"}"#;
+    let server = start(options.with_history(up, Duration::from_mins(12), SECOND, |_| 0.0)).await;
     let cause = loss(&server, PER_SECOND).await;
     assert!(matches!(cause, Cause::TargetDown { count: 1, .. }), "{cause:?}");
 }

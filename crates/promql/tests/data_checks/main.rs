@@ -4,6 +4,7 @@
 
 #[path = "../common/mod.rs"]
 mod common;
+mod fixed_time;
 mod missing;
 mod samples;
 mod scrape_targets;
@@ -65,8 +66,11 @@ impl Store {
     }
 
     async fn start(self) -> Source {
+        // Later than the backfill's own reading of the clock, so that the samples of each whole minute are in the past.
+        let now = Timestamp::now() + Duration::from_secs(5);
         let server = Server::start(self.0).await.unwrap();
-        let client = Prometheus::new(SourceConfig::new(server.url())).unwrap();
+        let url = fixed_time::proxy(server.url(), now).await;
+        let client = Prometheus::new(SourceConfig::new(url)).unwrap();
         Source {
             client,
             _server: server,
