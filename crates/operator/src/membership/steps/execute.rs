@@ -149,7 +149,7 @@ pub(super) async fn advance(
 
     let shown = |operation| move_clients::as_shown(operation, &check.profile.compiled);
     let event = conditions::advanced(&shown(&before), &shown(&after), execution);
-    let activity = describe(parts, check, &after, wait.as_ref());
+    let mut activity = describe(parts, check, &after, wait.as_ref());
     let operation = after.clone();
     let outcome = match next.then {
         Then::Wait(_) | Then::Look => {
@@ -174,6 +174,10 @@ pub(super) async fn advance(
             .await,
         ),
     };
+    if matches!(outcome, Some(Outcome::DeletionRefused)) {
+        // If checks take longer than `retrySeconds`, each repeats the deletion, and none waits.
+        activity = describe(parts, check, &after, Some(&Wait::ClaimsDeleted));
+    }
     Progress {
         stage: Stage::Stepped(after, wait),
         activity,
@@ -379,16 +383,16 @@ async fn delete_claims(context: &Context, membership: &mut MembershipState, act:
     let deleted = check.claims.delete(context, &reader, operation, &check.world).await;
     membership.execution.act_error = deleted.as_ref().err().map(CallError::to_string);
     match deleted {
-        Ok(names) if !names.is_empty() => return Outcome::Deleted(names),
+        Ok(names) if !names.is_empty() => Outcome::Deleted(names),
         Err(error) if error.code().is_some() && !error.is_unknown() => {
             tracing::warn!(namespace = %reader.namespace, target = %reader.name, %error, "failed to delete a claim");
             let refused = Event::Replied(Reply::Refused);
             let next = check.profile.compiled.advance(operation, &refused, None, check.now);
             membership.current.set(next.operation);
+            Outcome::DeletionRefused
         }
-        Ok(_) | Err(_) => {}
+        Ok(_) | Err(_) => Outcome::Sent,
     }
-    Outcome::Sent
 }
 
 /// Schedules the next membership check after the short delay [`SOON`].

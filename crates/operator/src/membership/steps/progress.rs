@@ -80,6 +80,8 @@ pub(super) enum Outcome {
     Scaled(ScaleAttempt),
     /// The PersistentVolumeClaims with these names were deleted.
     Deleted(Vec<String>),
+    /// The API server has rejected the deletion of the claims.
+    DeletionRefused,
     /// The API server has rejected the scale write.
     Refused { why: String, is_repeated: bool },
     /// The scale write was not sent, because its proof is too old.

@@ -145,7 +145,7 @@ fn build(healthy: Verdict, activity: Activity, event: Option<EventNote>, outcome
     let mut events = Vec::from_iter(event);
     let (mut scaled, mut refused) = (None, None);
     let Activity { stable, doing } = match outcome {
-        None | Some(Outcome::Sent) => activity,
+        None | Some(Outcome::Sent | Outcome::DeletionRefused) => activity,
         Some(Outcome::NotStarted(why)) => activity.and(why),
         Some(Outcome::Scaled(write)) => {
             events.push(EventNote::rescaled(write.from, write.to, &write.why));
