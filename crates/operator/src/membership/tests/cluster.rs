@@ -434,7 +434,10 @@ impl TestCluster {
                 "labels": {"app": "web"},
                 "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "uid": "t-1", "controller": true}],
             },
-            "spec": {"containers": self.containers, "nodeName": self.node},
+            "spec": {
+                "containers": self.containers, "nodeName": self.node,
+                "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": format!("data-web-{ordinal}")}}],
+            },
             "status": {"podIP": format!("10.0.0.{ordinal}"), "conditions": [{"type": "Ready", "status": ready}]},
         });
         if let Some(at) = self.started.get(&ordinal) {

@@ -107,3 +107,23 @@ async fn m8_ready_pod_that_another_writer_added_and_no_member_lists_is_reported(
     let (_, message) = cluster.condition("MembershipHealthy");
     assert!(message.starts_with("pod web-3 is Ready"), "{message}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn m26_rejected_deletion_is_reported_although_each_check_repeats_it() {
+    let mut cluster = TestCluster::new(3);
+    let path = "/api/v1/namespaces/default/persistentvolumeclaims/data-web-2";
+    let claim = json!({"metadata": {"name": "data-web-2", "uid": "c-2"}, "spec": {}, "status": {"phase": "Bound"}});
+    cluster.server.serve(path, claim);
+    cluster.server.reject_writes(path, 403);
+    cluster.run_for(2, 120).await;
+    for _ in 0..3 {
+        // The profile's `retrySeconds`.
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        cluster.turn(2).await;
+        let message = cluster.stable();
+        assert!(
+            message.contains("rejects the deletion") && message.contains("403"),
+            "{message}"
+        );
+    }
+}
